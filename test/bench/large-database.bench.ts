@@ -16,6 +16,7 @@ services:
   db:
     image: postgres:15
     environment: {POSTGRES_HOST_AUTH_METHOD: trust}
+    healthcheck: {test: pg_isready -h 127.0.0.1}
     volumes: ["data:/var/lib/postgresql/data"]
   client:
     image: postgres:15

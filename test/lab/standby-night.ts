@@ -29,6 +29,7 @@ export async function night(lab: Lab): Promise<void> {
   await first.ok(['node', 'update', '--availability', 'active', second.name]);
 
   await failOver(third, 'a power cut', () => cutPower(lab, first));
+  lab.heal();
   await first.powerOn();
   await first.ok(['info']);
   await untilStatus(third, first, 'Ready');

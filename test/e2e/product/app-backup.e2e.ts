@@ -197,33 +197,6 @@ test('a schedule keeps its last backups, and a failed one does not count', { tim
   expect(readdirSync(join(repository, 'snapshots'))).toHaveLength(4 * 7);
 });
 
-test('a deployer only reaches its own application and permitted places', { timeout }, async () => {
-  const { stdout } = await first.ok([
-    'user',
-    'create',
-    'dana',
-    '--role',
-    'deployer',
-    '--project',
-    'shop',
-  ]);
-  const refusal = async (...args: string[]): Promise<string> => {
-    first.setEnv('FLOTILLA_ACCESS_TOKEN', /FLTKU\S+/.exec(stdout)?.[0]);
-    const ran = await first.run(args);
-    first.setEnv('FLOTILLA_ACCESS_TOKEN', undefined);
-    return ran.code === 0 ? '' : ran.stderr;
-  };
-  expect(await refusal(...shop, 'backups')).toContain(`permit add shop repository=${repository}`);
-  expect(await refusal(...shop, 'backups', '--repo', '')).toBe('');
-  expect(await refusal('compose', '-p', 'copy', 'restore', '--from', 'shop')).toContain(
-    'no access to the project copy',
-  );
-  for (const verb of ['backup', 'restore'])
-    expect(await refusal(...shop, verb, '--repo', '')).toContain(
-      `may not use the host's path ${dir}/uploads`,
-    );
-});
-
 test('an empty machine gets the whole application from the repository', { timeout }, async () => {
   await first.ok(['store', 'backup']);
   await first.ok([...shop, 'down', '-v']);

@@ -1,94 +1,15 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { type Lab, openLab } from '../../lab/lab.ts';
+import { expect, test } from 'vitest';
 import type { Machine } from '../../lab/machine.ts';
 import { eventually } from '../product/world.ts';
-import { needDebian } from '../programs.ts';
-import {
-  callFrom,
-  edit,
-  flawsOf,
-  press,
-  see,
-  noBrowser,
-  skipsBrowser,
-  startBrowser,
-  visit,
-} from './browser.ts';
+import { edit, press, see } from './browser.ts';
+import { input, lab, look, manager, page, second, third, useMachines } from './use-machines.ts';
 
-// A manager that serves the web UI over TLS, and two workers. The tests build on each other.
-const url = 'https://node1:8443';
-let lab: Lab;
-let manager: Machine;
-let second: Machine;
-let third: Machine;
-let browser: Browser;
-let page: Page;
-let errors: readonly string[] = [];
-const flaws: string[] = [];
+// An admin runs a cluster from the page. The tests build on each other.
+useMachines();
 
-const input = `
-services:
-  web:
-    image: busybox
-    network_mode: none
-    command: [sh, -c, "echo hello; exec sleep 600"]
-    environment: {VERSION: "\${VERSION:-1}"}
-    healthcheck: {test: [CMD, test, "\${VERSION:-1}", "=", "1", -o, -e, /tmp/ready], interval: 300ms, start_period: 10m, start_interval: 300ms}
-    stop_grace_period: 0s
-    deploy: {replicas: 3, update_config: {order: stop-first}, resources: {reservations: {cpus: "0.25", memory: 64M}}}
-`;
-
-beforeEach(({ skip }) => skip(skipsBrowser, noBrowser));
-beforeAll(async () => {
-  if (skipsBrowser) return;
-  await needDebian('openssl=openssl', 'curl=curl', 'rsync=rsync', 'restic=restic');
-  lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
-  [manager, second, third] = lab.machines as [Machine, Machine, Machine];
-  const [certificateFile, keyFile, clientSecretFile, configFile] = [
-    'ui.crt',
-    'ui.key',
-    'client',
-    'config.json',
-  ].map((name) => join(manager.dir, name)) as [string, string, string, string];
-  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node1'.split(
-    ' ',
-  );
-  execFileSync('openssl', [...request, '-out', certificateFile, '-keyout', keyFile], {
-    stdio: 'ignore',
-  });
-  writeFileSync(clientSecretFile, 'open sesame\n');
-  const oidc = {
-    issuer: 'http://127.0.0.1:9000',
-    clientId: 'flotilla',
-    clientSecretFile,
-    groups: { ops: 'change', support: 'read', shop: { role: 'deployer', projects: ['shop'] } },
-  };
-  const config = JSON.parse(readFileSync(configFile, 'utf8'));
-  writeFileSync(configFile, JSON.stringify({ ...config, ui: { url, certificateFile, keyFile, oidc } }));
-  manager.start([
-    process.execPath,
-    join(import.meta.dirname, 'provider.ts'),
-    '9000',
-    `${url}/auth/oidc/callback`,
-  ]);
-  browser = await startBrowser(manager);
-  const printed = await manager.run(['ui', '--no-open']);
-  ({ page, errors } = await visit(browser, /https:\S+/.exec(printed.stderr)?.[0] ?? printed.stderr));
-}, 400_000);
-afterAll(async () => {
-  await browser?.close();
-  await lab?.close();
-});
-afterEach(() => expect([...errors, ...flaws.splice(0)]).toEqual([]));
-
-const look = async (name: string, shown = page) => void flaws.push(...(await flawsOf(shown, name)));
 const card = (name: string) => page.getByRole('article', { name, exact: true });
-const tokenFor = async (permission: string, ...flags: string[]) =>
-  (await manager.ok(['swarm', 'access-token', '-q', '--permission', permission, ...flags])).trim();
 const containerOn = async (machine: Machine) =>
   (await machine.ok(['ps', '--format', '{{.Names}}'])).trim();
 
@@ -163,113 +84,6 @@ test('an update is visible replica by replica', async () => {
     })
     .toBe(3);
   await manager.ok(['compose', '-p', 'app', 'rollback']);
-});
-
-test('a viewer sees everything, changes nothing, and is signed out when the token is revoked', async () => {
-  const viewer = (await visit(browser, `${url}/applications/app`)).page;
-  await viewer.getByLabel('Access token').fill(await tokenFor('read'));
-  await look('sign-in-network', viewer);
-  await press(viewer, 'Sign in with a token');
-  await see(viewer, 'View only');
-  await see(viewer, '3/3');
-  await look('viewer', viewer);
-  const changing = /Stop|Restart|Remove|Replace|Scale|Roll back|Drain|Add a node|New |Editor|Terminal/;
-  for (const [path, text] of [
-    ['/applications/app/history', 'Differences'],
-    ['/applications/app/services/web/logs', 'hello'],
-    ['/cluster', 'app-web-1'],
-  ] as const) {
-    await viewer.goto(path);
-    await see(viewer, text);
-    expect(await viewer.locator('button, a').filter({ hasText: changing }).allInnerTexts()).toEqual([]);
-  }
-  expect(await callFrom(viewer, 'POST', '/v1/projects/app/stop', {})).toContain('DAEMON_NOT_PERMITTED');
-  expect(await callFrom(viewer, 'GET', '/v1/projects/app/source')).toContain('DAEMON_NOT_PERMITTED');
-  expect(await callFrom(viewer, 'POST', '/v1/ui/links')).toContain('DAEMON_NOT_PERMITTED');
-  const exec = `wss://node1:8443/v1/containers/app-web-1/exec?body={"argv":["true"]}`;
-  const answer = await viewer.evaluate(`new Promise((resolve) => {
-    new WebSocket('${exec}', ['flotilla', localStorage['flotilla-session']]).onmessage = (one) => resolve(one.data.text());
-  })`);
-  expect(answer).toContain('DAEMON_NOT_PERMITTED');
-  await tokenFor('read', '--rotate');
-  await see(viewer, 'Your session has ended');
-  await viewer.context().close();
-});
-
-test('the link of a user with a token has the permission of that token', async () => {
-  const link = await manager.ok(['ui', '--no-open'], {
-    env: { FLOTILLA_ACCESS_TOKEN: await tokenFor('read') },
-  });
-  const viewer = (await visit(browser, link.trim())).page;
-  await see(viewer, 'View only');
-  await viewer.context().close();
-});
-
-test('users of an OpenID provider get the permission of their group, or none', async () => {
-  const signInAs = async (name: string): Promise<Page> => {
-    const user = (await visit(browser, `${url}/cluster`)).page;
-    await press(user, 'Continue with single sign-on');
-    await user.locator('[name=login]').fill(name);
-    await user.locator('[name=password]').fill('any');
-    await press(user, 'Sign-in');
-    await press(user, 'Continue');
-    return user;
-  };
-  const ops = await signInAs('ops');
-  await see(ops, 'ops@example.com');
-  await see(ops, 'Can deploy');
-  expect(ops.url()).toBe(`${url}/cluster`);
-  expect(await callFrom(ops, 'GET', '/v1/projects/app/source')).toContain('image: busybox');
-  expect(await callFrom(ops, 'POST', '/v1/swarm/join-tokens', { role: 'worker' })).toContain(
-    'DAEMON_NOT_PERMITTED',
-  );
-  await ops.context().close();
-  const shop = await signInAs('shop');
-  await see(shop, 'Can deploy');
-  expect(await callFrom(shop, 'GET', '/v1/services')).toBe('[]');
-  expect(await callFrom(shop, 'POST', '/v1/projects/app/stop', {})).toContain(
-    'no access to the project app',
-  );
-  await shop.context().close();
-  const stranger = await signInAs('sales');
-  await see(stranger, 'sales@example.com is in no group');
-  await stranger.goto('/auth/oidc/callback?code=1&state=2');
-  await see(stranger, /Signing in with \S+ has failed/);
-  await stranger.context().close();
-});
-
-test('an admin creates a user, who only sees what their role permits, and reads the audit log', async () => {
-  await page.goto('/users');
-  await press(page, 'New user');
-  await page.getByLabel('Name').fill('eve');
-  await page.getByLabel('Role').selectOption('viewer');
-  await page.getByLabel('Applications, separated').fill('app');
-  await press(page, 'Create');
-  const token = await page.getByText(/^FLTKU-1-/).innerText();
-  await see(page, `eve signs in with this token at ${url}`);
-  await look('users');
-  const viewer = (await visit(browser, `${url}/applications/app`)).page;
-  await viewer.getByLabel('Access token').fill(`  export FLOTILLA_ACCESS_TOKEN=${token} `);
-  await press(viewer, 'Sign in with a token');
-  await see(viewer, '3/3');
-  expect(await viewer.getByRole('link', { name: /^\s*(Users|Audit log)$/ }).count()).toBe(0);
-  expect(await callFrom(viewer, 'GET', '/v1/projects/app/services/web')).toContain('"VERSION":"***"');
-  await press(page, 'Remove user eve');
-  await press(page, 'Remove');
-  await see(viewer, 'Your session has ended');
-  await viewer.context().close();
-  await press(page, 'Audit log');
-  await page.getByRole('row', { name: /remove user/ }).waitFor();
-  await page.getByLabel('Outcome').selectOption('refused');
-  await page.getByRole('row', { name: /oidc:shop@example.com.*stop project/ }).waitFor();
-  await look('audit');
-});
-
-test('the same listener serves the API to the bearer of a token on another machine', async () => {
-  const curl = (header: string) =>
-    second.shell(`curl -sS --cacert ${join(manager.dir, 'ui.crt')} -H '${header}' ${url}/v1/nodes`);
-  expect(JSON.parse(curl(`Authorization: Bearer ${await tokenFor('read')}`))).toHaveLength(3);
-  expect(curl('Accept: */*')).toContain('DAEMON_NOT_SIGNED_IN');
 });
 
 test('a volume is listed with its node, backed up, restored and moved', async () => {

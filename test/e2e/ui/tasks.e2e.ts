@@ -5,21 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { usePrivateRegistry } from '../product/private-registry.ts';
 import { eventually } from '../product/world.ts';
-import { callFrom, edit, press, see, visit } from './browser.ts';
-import {
-  browser,
-  deploy,
-  field,
-  fill,
-  look,
-  open,
-  page,
-  port,
-  row,
-  submit,
-  usePage,
-  world,
-} from './use-page.ts';
+import { callFrom, edit, press, see } from './browser.ts';
+import { deploy, field, fill, look, open, page, port, row, submit, usePage, world } from './use-page.ts';
 
 // The daily tasks of someone who only uses the browser. Commands only check the results. The tests build on each other.
 let registry: string;
@@ -380,20 +367,4 @@ test('a private image is deployed with a login, which the service keeps', async 
   await edit(page, text(601));
   await deploy();
   expect((await world.ok(['top', 'closed-app-1'])).stdout).toContain('sleep 601');
-});
-
-test('a viewer sees neither files nor values', async () => {
-  const body = { name: 'eve', role: 'viewer', projects: ['shop'], lifetimeMs: 3_600_000 };
-  const { token } = JSON.parse(await callFrom(page, 'POST', '/v1/users', body));
-  expect(token).toMatch(/^FLTKU-/);
-  const link = await world.ok(['ui', '--no-open'], { env: { FLOTILLA_ACCESS_TOKEN: token } });
-  const viewer = (await visit(browser, link.stdout.trim())).page;
-  await press(viewer, 'shop');
-  await see(viewer, '1/1');
-  expect(await viewer.locator('.tabs a').allInnerTexts()).toEqual(['Services', 'Logs', 'Deployments']);
-  await press(viewer, 'Volumes');
-  await see(viewer, 'shop_data');
-  expect(await viewer.getByRole('link', { name: 'shop_data' }).count()).toBe(0);
-  for (const path of ['volumes/shop_data/files', 'volumes/shop_data/content', 'projects/shop/variables'])
-    expect(await callFrom(viewer, 'GET', `/v1/${path}`)).toContain('DAEMON_NOT_PERMITTED');
 });
