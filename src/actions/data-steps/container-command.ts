@@ -5,7 +5,7 @@ import type { Engine, ExecOptions, ExecSession } from '../../engine/engine.ts';
 import type { ContainerInfo } from '../../model/container.ts';
 import { writeChunk } from '../../os/backpressure.ts';
 import { fileFacts, readPieces } from '../../os/files.ts';
-import { runningUsers } from './volume-users.ts';
+import { runningUsers } from '../../engine/volume/volume-users.ts';
 
 /** The commands of `--dump` and `--load`, which run in a container with the volume. */
 

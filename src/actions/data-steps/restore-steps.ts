@@ -27,7 +27,7 @@ import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from './container-command.ts';
 import { fetchPath, finishEntries, inspectPath, isMarkOfEntries, swapEntries } from './path-steps.ts';
 import { repositoryOn } from './repository.ts';
-import { whileStopped } from './volume-users.ts';
+import { whileStopped } from '../../engine/volume/volume-users.ts';
 import { requireOwnParent } from './own-paths.ts';
 import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
 

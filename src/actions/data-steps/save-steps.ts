@@ -24,7 +24,7 @@ import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from './container-command.ts';
 import { flushRedis } from './flush-redis.ts';
-import { whileStopped } from './volume-users.ts';
+import { whileStopped } from '../../engine/volume/volume-users.ts';
 import { steadyPlaceOf } from '../../engine/volume/path-volumes.ts';
 
 type Step<Kind> = Omit<Extract<BackupStep, { readonly kind: Kind }>, 'kind' | 'repository'>;

@@ -17,7 +17,7 @@ import { installAside } from '../data-steps/restore-steps.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { servingStep } from '../data-steps/steps.ts';
-import { whileStopped } from '../data-steps/volume-users.ts';
+import { whileStopped } from '../../engine/volume/volume-users.ts';
 import { changeDocker, filesInDocker } from './docker-side.ts';
 
 type Step<Kind> = Extract<ImportStep, { readonly kind: Kind }>;

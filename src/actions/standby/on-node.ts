@@ -19,7 +19,7 @@ import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { volumesOfGroup } from '../volume-data/on-node.ts';
 import { servingStep } from '../data-steps/steps.ts';
-import { containersWithPath } from '../data-steps/volume-users.ts';
+import { containersWithPath } from '../../engine/volume/volume-users.ts';
 import { toldStatuses } from './statuses.ts';
 import { pathVolume, placeToRead, steadyPlaceOf, wrapFile } from '../../engine/volume/path-volumes.ts';
 import type { VolumeInfo } from '../../model/container.ts';

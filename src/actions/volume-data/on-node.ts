@@ -8,7 +8,7 @@ import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { takeResticStep } from './restic-steps.ts';
 import { servingStep, warningsTo } from '../data-steps/steps.ts';
-import { usersOf, whileStopped } from '../data-steps/volume-users.ts';
+import { usersOf, whileStopped } from '../../engine/volume/volume-users.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { pathVolume } from '../../engine/volume/path-volumes.ts';
 

@@ -1,6 +1,6 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
-import type { Engine } from '../../engine/engine.ts';
+import type { Engine } from '../engine.ts';
 import { type ContainerInfo, isUp } from '../../model/container.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
