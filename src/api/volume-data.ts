@@ -17,6 +17,7 @@ import { suspectedLoss } from '../model/backups/records.ts';
 import { fileTimes } from '../model/data/data-loss.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
+import { placeFacts } from '../model/data/place-facts.ts';
 
 export const moveVolume = operation({
   method: 'POST',
@@ -184,7 +185,11 @@ export const volumeStepResult = object({
   freeBytes: optional(number),
   /** What a copy can use without making the disk nearly full. */
   roomBytes: optional(number),
+  /** Of each name in a survey. */
+  places: optional(listOf(placeFacts)),
   isReplaced: optional(flag),
+  /** The name of the former files. A node of 0.5.0 leaves it out, and uses `asideName`. */
+  kept: optional(text),
   losses: optional(listOf(suspectedLoss)),
   removalFailure: optional(text),
   snapshot: optional(text),

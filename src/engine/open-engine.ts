@@ -9,7 +9,7 @@ import { hookLabel } from '../model/container-spec.ts';
 import { openSyncQueue } from '../os/sync-queue.ts';
 import { bootId } from '../os/machine.ts';
 import { unmountAll } from '../os/mount.ts';
-import { makeDirExact, pathExistsSync } from '../os/sync-files.ts';
+import { listDirSync, makeDirExact, pathExistsSync } from '../os/sync-files.ts';
 import type { BuildNetwork } from './build/build-context.ts';
 import { createBuildRoots } from './build/build-roots.ts';
 import { openBuildStore } from './build/build-store.ts';
@@ -29,6 +29,8 @@ import { openImages } from './image/open-images.ts';
 import { diskUsage, diskUsers } from './disk-usage.ts';
 import { openSnapshots } from './snapshot/overlay.ts';
 import { openKnownPaths } from './volume/known-paths.ts';
+import { treeSizes } from '../os/tree-size.ts';
+import { installNotesName } from './volume/volume-files.ts';
 
 export type EngineOptions = {
   /** For images, containers and volumes: on a disk, survives a reboot. */
@@ -56,7 +58,6 @@ export type EngineOptions = {
   readonly bootId?: string;
 };
 
-import { treeSizes } from '../os/tree-size.ts';
 /** Whether the run directory is still needed, after removing what is left from before a reboot. */
 export function isRunRootInUse(runRoot: string, bootId: string): boolean {
   const run = runLayoutOf(runRoot);
@@ -153,7 +154,7 @@ export async function openEngine(
     cacheBytesMax: options.buildCacheBytesMax ?? limits.buildCacheBytesMax,
   });
   const diskParts = { images, containers: opened.containers, volumes: opened.volumes, snapshots, store };
-  return {
+  const engine: Engine & { readonly builder: Builder } = {
     images,
     diskUsage: async () => await diskUsage(diskParts),
     diskUsers: (signal) => diskUsers(diskParts, signal),
@@ -195,4 +196,7 @@ export async function openEngine(
       await images.close();
     },
   };
+  if (listDirSync(join(dataRoot, 'volumes', installNotesName)).length > 0)
+    await (await import('./volume/places/install.ts')).undoInterrupted(engine, log);
+  return engine;
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { constants, type Stats } from 'node:fs';
 import {
+  access,
   chmod,
   lstat,
   mkdir,
@@ -150,6 +151,14 @@ function kindOf(entry: Pick<Stats, 'isFile' | 'isDirectory' | 'isSymbolicLink'>)
 
 export async function pathExists(path: string): Promise<boolean> {
   return (await orNull(stat(path), ['ENOENT', 'ENOTDIR'])) !== null;
+}
+
+/** Whether a directory is on a file system that is mounted read-only. */
+export function isReadOnly(dir: string): Promise<boolean> {
+  return access(dir, constants.W_OK).then(
+    () => false,
+    (error: unknown) => errorName(error) === 'EROFS',
+  );
 }
 
 /** The names in the directory, sorted; empty if it does not exist. */

@@ -2,6 +2,7 @@ import { close, lstatSync, openSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { cString, openFlags } from './fd-ops.ts';
 import { checked, errnoOf, libcFunction } from './libc.ts';
+import { isWithin } from '../base/absolute-path.ts';
 
 /** mount(2) and umount2(2) without starting a process (about 0.1 ms for an overlay). */
 export const mountFlags = {
@@ -130,6 +131,17 @@ export function listMounts(): MountPoint[] {
       ? []
       : [{ target: unescapeMount(target), type, source: unescapeMount(source) }];
   });
+}
+
+/** The mount that has a path. In: a path without links. */
+export function mountOf(
+  path: string,
+  mounts: readonly MountPoint[] = listMounts(),
+): MountPoint | undefined {
+  return mounts
+    .filter((one) => isWithin(one.target, path))
+    .sort((a, b) => a.target.length - b.target.length)
+    .at(-1);
 }
 
 /** The mount points of a process, with paths as it sees them. */

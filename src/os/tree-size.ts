@@ -1,4 +1,5 @@
 import { startChild } from './spawn.ts';
+import { keptEntriesGlob } from './paths/staging-names.ts';
 
 /** The maximum number of paths in one command line. */
 const batchSize = 200;
@@ -22,26 +23,38 @@ export type TreeSize = {
  * Like `treeSizes`, with the number of files, and the range of their times of modification. When `signal` is
  * aborted, it returns what it has counted.
  */
-export async function measureTrees(
+export function measureTrees(
   dirs: readonly string[],
   signal?: AbortSignal,
 ): Promise<ReadonlyMap<string, TreeSize>> {
+  return measure(dirs, { scope: ['-xdev'], signal });
+}
+
+/** Measures what a copy of each tree reads: with the disks below it, and without the former files that they keep. */
+export function measureData(dirs: readonly string[]): Promise<ReadonlyMap<string, TreeSize>> {
+  return measure(dirs, { scope: ['-name', keptEntriesGlob, '-prune', '-o'] });
+}
+
+/** `scope`: the arguments that tell `find` what to leave out. */
+type Search = { readonly scope: readonly string[]; readonly signal?: AbortSignal | undefined };
+
+async function measure(dirs: readonly string[], search: Search): Promise<ReadonlyMap<string, TreeSize>> {
   const sizes = new Map<string, TreeSize>();
-  for (let at = 0; at < dirs.length && signal?.aborted !== true; at += batchSize)
-    await addSizes(dirs.slice(at, at + batchSize), sizes, signal);
+  for (let at = 0; at < dirs.length && search.signal?.aborted !== true; at += batchSize)
+    await addSizes(dirs.slice(at, at + batchSize), sizes, search);
   return sizes;
 }
 
 async function addSizes(
   dirs: readonly string[],
   sizes: Map<string, TreeSize>,
-  signal?: AbortSignal,
+  { scope, signal }: Search,
 ): Promise<void> {
   // NOTE: only a starting point can be called `.`, whatever names a container gives to its files.
   const start = ['(', '-name', '.', '-printf', String.raw`%H\0`, ')'];
-  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %i %T@\0`];
+  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %D:%i %T@\0`];
   const child = startChild(
-    ['find', ...dirs.map((dir) => `${dir}/.`), '-xdev', ...start, '-o', ...file],
+    ['find', ...dirs.map((dir) => `${dir}/.`), ...scope, ...start, '-o', ...file],
     { stdio: ['ignore', 'pipe', 'ignore'], ...(signal && { signal }) },
   );
   let tree: TreeSize = { sizeBytes: 0, fileCount: 0 };

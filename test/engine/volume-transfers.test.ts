@@ -3,13 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { localVolumes } from '../../src/engine/volume/local-volumes.ts';
+import { installReceived } from '../../src/engine/volume/places/install.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { needsMounts } from '../capabilities.ts';
 
 /** A node that has received the file `new` for the volume `db`. `files`: those that this volume has already. */
 async function setUp(files: readonly string[] | null) {
-  const root = mkdtempSync(join(tmpdir(), 'flotilla-volumes-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const dataRoot = mkdtempSync(join(tmpdir(), 'flotilla-volumes-'));
+  const root = join(dataRoot, 'volumes');
+  onTestFinished(() => rmSync(dataRoot, { recursive: true }));
   const users: string[] = [];
   const volumes = localVolumes({ root, clock: realClock, usersOf: () => users, isInUse: () => false });
   if (files !== null) mkdirSync(join(root, 'db/_data'), { recursive: true });
@@ -25,9 +27,10 @@ async function setUp(files: readonly string[] | null) {
   if (files !== null) writeFileSync(join(root, 'db/volume.json'), JSON.stringify(document));
   mkdirSync(join(root, '.incoming/db/id/_data'), { recursive: true });
   writeFileSync(join(root, '.incoming/db/id/_data/new'), '');
-  const transfers = await volumes.transfers();
-  const install = () =>
-    transfers.install({ name: 'db', id: 'id', labels: { a: 'b' } }, { name: 'old', labels: {} });
+  const containers = { list: () => [], onEvent: () => () => undefined };
+  const engine = { volumes, containers, info: () => ({ dataRoot }) };
+  const incoming = { name: 'db', id: 'id', labels: { a: 'b' }, asideName: 'db.old' };
+  const install = () => installReceived(engine, incoming, new AbortController().signal);
   const contents = async () =>
     Object.fromEntries((await volumes.list()).map((one) => [one.name, readdirSync(one.mountpoint)]));
   return { root, volumes, users, install, contents };
@@ -36,13 +39,13 @@ async function setUp(files: readonly string[] | null) {
 test.for([
   [null, { db: ['new'] }],
   [[], { db: ['new'] }],
-  [['rows'], { db: ['new'], old: ['rows'] }],
+  [['rows'], { db: ['new'], 'db.old': ['rows'] }],
 ] as const)(
   'received files replace those of a volume, which are kept: %j',
   needsMounts,
   async ([files, wanted]) => {
     const { root, install, contents } = await setUp(files);
-    expect(await install()).toBe('old' in wanted);
+    expect(await install()).toBe('db.old' in wanted ? 'db.old' : null);
     expect(await contents()).toEqual(wanted);
     expect(readFileSync(join(root, 'db/volume.json'), 'utf8')).toContain('"labels":{"a":"b"}');
   },

@@ -57,6 +57,15 @@ export async function pathExists(path: string): Promise<boolean> {
   return (await fileFacts(path)) !== null;
 }
 
+export async function moveTree(from: string, to: string): Promise<void> {
+  await renamePath(from, to);
+  await syncDir(to);
+}
+
+export async function isReadOnly(): Promise<boolean> {
+  return false;
+}
+
 export function setOwnerAndMode(): void {}
 
 /** The simulated disks have no owners. */

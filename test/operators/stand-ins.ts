@@ -8,7 +8,10 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/agent\/\S+ \.\.\/os\/(sync-)?files\.ts$/, './memory-files.ts'],
   [/\/src\/cli\/await-run\.ts node:timers\/promises$/, './memory-files.ts'],
   [/\/path-entries\.ts$/, './memory-files.ts'],
-  [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, './fake-host-paths.ts'],
+  [
+    /\/src\/(agent|actions|engine\/volume\/places)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/,
+    './fake-host-paths.ts',
+  ],
   [/\/src\/actions\/\S*(volumes|-steps)\.ts \S+\/os\/tree-size\.ts$/, './memory-files.ts'],
   [/\/src\/deploy\/read-project\.ts \.\.\/os\/plain-file\.ts$/, './memory-files.ts'],
   [
@@ -16,10 +19,11 @@ const standIns: readonly (readonly [RegExp, string])[] = [
     './memory-files.ts',
   ],
   [
-    /\/(save-steps|survey|restore-steps|path-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
+    /\/(save-steps|survey|restore-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
   ],
   [/\/src\/actions\/\S+ \S+\/volume\/path-volumes\.ts$/, './fake-host-paths.ts'],
+  [/\/volume\/places\/\S+ \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/, './fake-disk.ts'],
   [/\/(project-steps|former-owners)\.ts$/, './fake-disk.ts'],
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],
   [/\/src\/actions\/\S+ \S+\/(still-copies|room|generations|changed-files)\.ts$/, './fake-copies.ts'],

@@ -56,38 +56,26 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
     link: async (incoming) =>
       void copies.set(`${dirOf(incoming)}/_data`, new Set(await machine.entriesOf(incoming.from))),
     receiveBy: (incoming, fill) => fill(dirOf(incoming)),
-    install: async (incoming, aside) => {
-      const { name, labels } = incoming;
+    received: async (incoming) => {
+      if (!copies.has(`${dirOf(incoming)}/_data`)) throw failure('the copy is gone');
+      return `${dirOf(incoming)}/_data`;
+    },
+    makeVolume: async (incoming, labels) => {
+      const { name } = incoming;
       await machine.work('installs a volume');
       const entries = copies.get(`${dirOf(incoming)}/_data`);
       if (entries === undefined) throw failure('the copy is gone');
-      if (isPathVolume(name)) {
-        const present = binds.get(name) ?? new Set();
-        if (present.size > 0) binds.set(aside.name, present);
-        binds.set(name, new Set(entries));
-        return present.size > 0;
-      }
-      const existing = await volumes.get(name);
-      const former = existing === null ? [] : [...(await machine.entriesOf(name))];
-      // As on a real disk, the files change places, because stopped containers may still have the volume.
-      await volumes.create({
-        ...(existing === null ? { name, labels } : aside),
-        driver: 'local',
-        options: {},
-      });
-      if (existing !== null) {
-        Object.assign(existing, { labels, createdMs: machine.process.clock.nowMs() });
-        const setAside = await machine.entriesOf(aside.name);
-        for (const entry of former) setAside.add(entry);
-      }
-      const installed = await machine.entriesOf(name);
-      installed.clear();
-      for (const entry of entries) installed.add(entry);
-      await machine.work('has installed a volume');
-      return existing !== null;
+      await volumes.create({ name, labels, driver: 'local', options: {} });
+      await machine.setEntries(name, new Set(entries));
     },
-    renew: async (name) =>
-      void Object.assign((await volumes.get(name)) ?? {}, { createdMs: machine.process.clock.nowMs() }),
+    renew: async (name, labels) => {
+      Object.assign(
+        (await volumes.get(name)) ?? {},
+        { createdMs: machine.process.clock.nowMs() },
+        labels && { labels },
+      );
+      await machine.work('has installed a volume');
+    },
     discard: async (incoming) => removeCopies(dirOf(incoming)),
   };
 }

@@ -37,7 +37,7 @@ async function staged(fetchTo = async (dir: string) => write(join(dir, 'tree'), 
   onTestFinished(() => fs.rmSync(path, { recursive: true }));
   const tree = { path, dirs: [join(path, 'disk'), path], untouched: [] };
   power.renamesLeft = Infinity;
-  await stageEntries(tree, suffix, fetchTo);
+  await stageEntries(tree, { suffix, signal: new AbortController().signal }, fetchTo);
   const exchange = (isUndo: boolean, renames = Infinity) => {
     power.renamesLeft = renames;
     return exchangeEntries(tree, { suffix, isUndo }).catch(() => 'cut');

@@ -4,7 +4,6 @@ import { repositoryIdOf } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { readOwners } from '../data-steps/former-owners.ts';
-import { fetchFormerPath, measureFormerPath } from '../data-steps/path-steps.ts';
 import { writeProject } from '../data-steps/project-steps.ts';
 import { repositoryOn } from '../data-steps/repository.ts';
 import type { Serve } from '../node.ts';
@@ -13,11 +12,12 @@ import { servingStep, warningsTo } from '../data-steps/steps.ts';
 import { survey } from './survey.ts';
 import { readBack } from './read-back.ts';
 import {
+  fetchKeptPath,
   fetchPart,
   finishPart,
   inspectPart,
-  installAside,
   loadPart,
+  measureKeptPath,
   swapPart,
 } from '../data-steps/restore-steps.ts';
 import { saveDump, saveFiles } from '../data-steps/save-steps.ts';
@@ -51,12 +51,10 @@ async function perform(
     }
     case 'inspect':
       return inspectPart(context, step, call);
-    case 'fetch-kept': {
-      const mark = await fetchFormerPath(context, step);
-      return mark === null ? installAside(context, step) : { inode: mark };
-    }
+    case 'fetch-kept':
+      return fetchKeptPath(context, step);
     case 'measure-kept':
-      return measureFormerPath(step);
+      return measureKeptPath(context, step);
     case 'write-project':
       return writeProject(context, step, call.warn);
     case 'read-owners':
@@ -66,7 +64,7 @@ async function perform(
     case 'survey':
       return survey(context.engine, step);
     case 'swap':
-      return swapPart(context, step, signal);
+      return swapPart(context, step);
     case 'load':
       return loadPart(context, step, call);
     case 'finish':

@@ -142,7 +142,7 @@ export async function install(
 ): Promise<void> {
   const asideName = copyNameOf(command, hold, { name, verb: 'replaced' });
   // NOTE: not cancelled with the command, whose containers would then start during the exchange.
-  const { isReplaced } = await takeStep(
+  const { isReplaced, kept = asideName } = await takeStep(
     node,
     { kind: 'install', name, id: hold.id, labels, asideName },
     { signal: never },
@@ -152,11 +152,11 @@ export async function install(
     const records = command.context.queries.all('node').flatMap(({ data = [] }) => data);
     const project = records.find((one) => one.source === name)?.projectName ?? '';
     const suffix = asideName.slice(name.length + 1);
-    await recordKeptPath(command, { name: asideName, path: name, suffix, nodeId: node.id, project });
+    await recordKeptPath(command, { name: kept, path: name, suffix, nodeId: node.id, project });
     return command.report({
       kind: 'warning',
       code: 'ENGINE_VOLUME_COPY',
-      message: `${node.hostname} had other files in ${name}. They are now in ${asideName}`,
+      message: `${node.hostname} had other files in ${name}. They are now in ${kept}`,
     });
   }
   await recordAside(command, { name: asideName, of: name, nodeId: node.id }, labels);

@@ -8,7 +8,7 @@ import { unpackedPath, unpackFiles } from '../../os/packed-files.ts';
 import { ownDirOf } from '../../os/paths/own-dir.ts';
 import type { Context } from '../context.ts';
 import { giveFormerOwner, makeFormerDirs } from './former-owners.ts';
-import { isEmptyEntry } from './system-paths.ts';
+import { isEmptyEntry } from '../../engine/volume/places/whole-exchange.ts';
 
 type Step = Extract<BackupStep, { readonly kind: 'write-project' }>;
 

@@ -1,40 +1,27 @@
 import { dirname, join } from 'node:path';
 import type { BackupStep, BackupStepResult } from '../../api/app-backups.ts';
 import { humanSize } from '../../base/units.ts';
+import { PathPlace } from '../../engine/volume/places/path-place.ts';
+import { containersIn, requireOwnParent } from '../../engine/volume/places/path-users.ts';
+import type { OpenPlace } from '../../engine/volume/places/place.ts';
+import { VolumePlace } from '../../engine/volume/places/volume-place.ts';
 import { lastReserveOf, usableBytes, withinRoom } from '../../engine/volume/room.ts';
 import type { Incoming } from '../../engine/volume/volume-transfers.ts';
 import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
-import { copyLabels } from '../../model/data/data-hold.ts';
 import { dumpTag } from '../../model/data/snapshots.ts';
-import { exchange, identityOf, resolveLinks } from '../../os/exchange.ts';
-import {
-  ensureDir,
-  fileFacts,
-  listDir,
-  removeTree,
-  renamePath,
-  syncDir,
-  writeFileDurable,
-} from '../../os/files.ts';
-import { packFiles } from '../../os/packed-files.ts';
-import { removeExposedTree } from '../../os/paths/entry-exchange.ts';
-import { ownDirOf } from '../../os/paths/own-dir.ts';
+import { resolveLinks } from '../../os/exchange.ts';
+import { ensureDir, fileFacts, listDir, pathExists, removeTree, renamePath } from '../../os/files.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { leastSpaceFor, restoreFiles } from '../../os/programs/restic.ts';
-import { setOwnerAndMode } from '../../os/sync-files.ts';
+import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from './container-command.ts';
-import { fetchPath, finishEntries, inspectPath, isMarkOfEntries, swapEntries } from './path-steps.ts';
+import { makeFormerDirs } from './former-owners.ts';
 import { repositoryOn } from './repository.ts';
-import { whileStopped } from '../../engine/volume/volume-users.ts';
-import { requireOwnParent } from './own-paths.ts';
-import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
+import { isSpared, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
 
-/**
- * Restored files wait on disk beside their place, and then the two are exchanged. The inode tells which is where, so
- * a step can be repeated or undone after a power cut.
- */
+/* A node's steps in a restore. They bring the files, and engine/volume/places puts those in place. */
 
 type Step<Kind> = Extract<BackupStep, { readonly kind: Kind }>;
 type Saved = Pick<Step<'fetch'>, 'snapshot' | 'content'>;
@@ -47,23 +34,60 @@ export async function fetchPart(
   step: Step<'fetch'>,
   repository: Repository,
 ): Promise<BackupStepResult> {
-  const { place, suffix, content } = step;
-  const { signal } = repository;
-  if (place.kind === 'path') {
-    requireOwnParent(context, place.name);
-    await spareSystemPath(step, repository.warn);
-    const fetchTo = (dir: string): Promise<string> => fetchEntry(context, { ...step, dir }, repository);
-    const mark = await fetchPath(context, step, { ...repository, fetchTo });
-    if (mark !== null) return { inode: mark };
-  } else {
-    const transfers = await context.engine.volumes.transfers();
-    const incoming = { name: asideOf(place, suffix), id: suffix };
-    const isDump = content === 'dump';
-    await receivePart(context, { ...step, incoming: isDump ? dumpOf(step) : incoming }, repository);
-    if (isDump)
-      await transfers.receiveBy(incoming, (dir) => ensureDir(join(dir, '_data'), 0o755), signal);
+  const { place, content } = step;
+  const { signal, warn } = repository;
+  if (place.kind === 'path') await preparePath(context, step, warn);
+  else if (content === 'dump')
+    await receivePart(context, { ...step, incoming: dumpOf(step) }, repository);
+  const fetch = (dir: string): Promise<string> =>
+    (place.kind === 'path' ? fetchEntry : fetchVolumeFiles)(context, { ...step, dir }, repository);
+  return { inode: await (await placeOf(context, step)).stage(fetch, signal) };
+}
+
+/** Creates the stand-in of a path or the directories above it, and warns of the mounts that stay as they are. */
+async function preparePath(context: Context, step: Step<'fetch'>, warn: Call['warn']): Promise<void> {
+  const { place, owners } = step;
+  requireOwnParent(context.engine, place.name);
+  await spareSystemPath(step, warn);
+  const { untouched } = await (await placeOf(context, step)).check();
+  for (const one of untouched)
+    warn(`${one} is not restored: it is a read-only mount, or that of a file`);
+  await makeFormerDirs(context, dirname(await resolveLinks(place.name)), { owners, warn });
+}
+
+/** Returns the directory that a volume gets: the saved one, one with the saved file, or an empty one for a dump. */
+async function fetchVolumeFiles(
+  context: Context,
+  saved: Saved & { readonly dir: string },
+  repository: Repository,
+): Promise<string> {
+  if (saved.content === 'dir') return fetchEntry(context, saved, repository);
+  const files = join(saved.dir, 'files');
+  await ensureDir(files, 0o755);
+  if (saved.content === 'file') {
+    const file = await fetchEntry(context, { ...saved, dir: join(saved.dir, 'file') }, repository);
+    await renamePath(file, join(files, fileInVolume));
   }
-  return installAside(context, step);
+  return files;
+}
+
+/** Like `fetchPart`, with the files that an earlier command has replaced in a path. */
+export async function fetchKeptPath(
+  context: Context,
+  step: Step<'fetch-kept'>,
+): Promise<BackupStepResult> {
+  return { inode: await (await pathPlaceOf(context, step)).stageKept(step.formerSuffix) };
+}
+
+/** The size of the former files of a path, by their path; nothing if they are gone. */
+export async function measureKeptPath(context: Context, step: Staging): Promise<BackupStepResult> {
+  const kept = await (await pathPlaceOf(context, step)).keptPaths();
+  const sizes = new Map(await treeSizes(kept));
+  for (const one of kept) {
+    const facts = await fileFacts(one);
+    if (facts?.kind === 'file') sizes.set(one, facts.sizeBytes);
+  }
+  return { sizes: Object.fromEntries(sizes) };
 }
 
 /** Runs the checks of `fetchPart`, and changes nothing. */
@@ -80,15 +104,18 @@ export async function inspectPart(
   return found;
 }
 
-/** Makes the files that a node has received for a volume the volume beside it. Returns the inode of any part. */
-export async function installAside(context: Context, step: Staging): Promise<BackupStepResult> {
-  const { place, suffix } = step;
-  if (place.kind === 'volume') {
-    const [name, labels] = [asideOf(place, suffix), { [copyLabels.of]: place.name }];
-    const transfers = await context.engine.volumes.transfers();
-    await transfers.install({ name, id: suffix, labels }, { name: `${name}.old`, labels });
-  }
-  return { inode: (await identityOf((await pathsOf(context, step)).aside ?? ''))?.inode };
+/** `dir`: its file system gets the files. */
+async function inspectPath(
+  { engine }: Context,
+  step: Step<'inspect'>,
+): Promise<BackupStepResult & { readonly dir: string }> {
+  const { name } = step.place;
+  const path = await resolveLinks(name);
+  const isMissing = !(await pathExists(path));
+  if (await isSpared(step)) return { isMissing, dir: dirname(path), isSpared: true };
+  const { dir, fixedDirs } = await new PathPlace(engine, { name, path, suffix: '' }).check();
+  const containerIds = (await containersIn(engine, path)).map((one) => one.id);
+  return { isMissing, isFixed: fixedDirs.length > 0, containerIds, dir };
 }
 
 /** Brings the next files of a volume, or its dump, to this node. A failure leaves nothing. */
@@ -98,11 +125,9 @@ export async function receivePart(
   repository: Repository,
 ): Promise<void> {
   const transfers = await context.engine.volumes.transfers();
-  const names = { dir: '_data', file: join('_data', fileInVolume), dump: dumpTag };
   const fill = async (dir: string): Promise<void> => {
     const entry = await fetchEntry(context, { ...saved, dir: join(dir, 'fetched') }, repository);
-    if (saved.content === 'file') await ensureDir(join(dir, '_data'), 0o755);
-    await renamePath(entry, join(dir, names[saved.content]));
+    await renamePath(entry, join(dir, saved.content === 'dump' ? dumpTag : '_data'));
     await removeTree(join(dir, 'fetched'));
   };
   await transfers.receiveBy(incoming, fill, repository.signal).catch(async (error: unknown) => {
@@ -150,35 +175,14 @@ async function requireSpace(
   return reserveBytes;
 }
 
-export async function swapPart(
-  context: Context,
-  step: Step<'swap'>,
-  signal: AbortSignal,
-): Promise<BackupStepResult> {
-  const { engine } = context;
-  const { place, inode, isUndo, labels = {} } = step;
-  if (!isUndo && place.kind === 'path') engine.knownPaths.noteRestored(place.name);
-  if (isMarkOfEntries(inode)) return swapEntries(context, step).then(() => ({}));
-  if (!isUndo && place.kind === 'volume' && (await engine.volumes.get(place.name)) === null)
-    await engine.volumes.create({ name: place.name, driver: 'local', labels, options: {} });
-  const { path, aside } = await pathsOf(context, step);
-  const isInPlace = path !== null && (await identityOf(path))?.inode === inode;
-  if (isInPlace !== isUndo) return {};
-  const other = await fileFacts(aside ?? '');
-  // Somebody has removed the former files, so there is nothing to put back.
-  if (isUndo && other === null) return {};
-  if (path === null || aside === null || other === null)
-    throw backupFailure(`the restored files of ${place.name} are gone`, 'run the command again');
-  const present = await fileFacts(path);
-  if (present === null)
-    await (other.kind === 'dir' ? ensureDir(path, 0o755) : writeFileDurable(path, ''));
-  else if (step.isForDump === true) setOwnerAndMode(aside, present, present.mode);
-  const swap = async (): Promise<void> => {
-    exchange(path, aside);
-    await Promise.all([path, aside].map((one) => syncDir(dirname(one))));
-  };
-  await (place.kind === 'volume' ? whileStopped(engine, { name: place.name, signal }, swap) : swap());
-  return place.kind === 'path' && path !== (await resolveLinks(place.name)) ? { isSpared: true } : {};
+export async function swapPart(context: Context, step: Step<'swap'>): Promise<BackupStepResult> {
+  const { place, suffix, inode, isUndo, labels, isForDump } = step;
+  const opened = await placeOf(context, step);
+  await (isUndo ? opened.undo(inode) : opened.swap(inode, { labels, keepsOwner: isForDump }));
+  const hasStandIn =
+    place.kind === 'path' &&
+    (await pathToReplace(place.name, suffix)) !== (await resolveLinks(place.name));
+  return hasStandIn ? { isSpared: true } : {};
 }
 
 export async function loadPart(
@@ -216,58 +220,25 @@ export async function loadDump(
 
 /** Removes what lies beside the place, unless those are former files. */
 export async function finishPart(context: Context, step: Step<'finish'>): Promise<BackupStepResult> {
-  const { volumes } = context.engine;
   const { place, suffix, inode } = step;
-  const { path, aside } = await pathsOf(context, step);
-  const name = place.kind === 'volume' ? asideOf(place, suffix) : (aside ?? '');
-  if (place.kind === 'volume') {
-    const transfers = await volumes.transfers();
-    for (const one of [dumpOf(step), { name, id: suffix }]) await transfers.discard(one);
-    if (inode !== undefined && (await identityOf(path ?? ''))?.inode === inode)
-      await transfers.renew(place.name);
-  } else {
-    const kept = await finishEntries(step);
-    if (kept !== null) return { kept };
-    await removeTree(`${name}.part`);
-    await removeUnusedStandIn(place.name, suffix);
-  }
-  if (aside === null || (await fileFacts(aside)) === null) return {};
-  const isFormer = inode !== undefined && (await identityOf(aside))?.inode !== inode;
-  // NOTE: containers of a deployer can put links and pipes into its own directory while the daemon works there.
-  const isPlainPath = place.kind === 'path' && ownDirOf(aside) === null;
-  if (isFormer && !(await isEmptyEntry(aside)) && !(isPlainPath && isSame(aside, path)))
-    return { kept: name };
-  if (place.kind === 'volume') await volumes.remove(name);
-  else await (isPlainPath ? removeTree(aside) : removeExposedTree(aside));
-  return {};
+  const kept = await (await placeOf(context, step)).finish(inode);
+  if (place.kind === 'path') await removeUnusedStandIn(place.name, suffix);
+  else await (await context.engine.volumes.transfers()).discard(dumpOf(step));
+  return kept === null ? {} : { kept };
 }
 
-const comparedBytesMax = 8 * 1024 * 1024;
-
-/** Most configuration has not changed since the backup, and a second copy of it would only be in the way. */
-function isSame(former: string, restored: string | null): boolean {
-  try {
-    const digest = packFiles(former, comparedBytesMax)?.digest;
-    return digest !== undefined && digest === packFiles(restored ?? '', comparedBytesMax)?.digest;
-  } catch {
-    // A container is changing the files.
-    return false;
-  }
+async function placeOf(context: Context, step: Staging): Promise<OpenPlace> {
+  const { place, suffix } = step;
+  return place.kind === 'path'
+    ? pathPlaceOf(context, step)
+    : new VolumePlace(context.engine, { name: place.name, suffix });
 }
 
-/** null: there is no such volume. */
-async function pathsOf(
-  { engine: { volumes } }: Context,
-  { place, suffix }: Staging,
-): Promise<{ readonly path: string | null; readonly aside: string | null }> {
-  if (place.kind === 'path') {
-    const path = await pathToReplace(place.name, suffix);
-    return { path, aside: asideOf({ kind: 'path', name: path }, suffix) };
-  }
-  const [own, aside] = [await volumes.get(place.name), await volumes.get(asideOf(place, suffix))];
-  if (Object.keys(own?.options ?? {}).length > 0)
-    return { path: null, aside: aside?.mountpoint ?? null };
-  return { path: own?.mountpoint ?? null, aside: aside?.mountpoint ?? null };
+async function pathPlaceOf(
+  { engine }: Context,
+  { place: { name }, suffix }: Staging,
+): Promise<PathPlace> {
+  return new PathPlace(engine, { name, path: await pathToReplace(name, suffix), suffix });
 }
 
 function dumpOf({ place, suffix }: Staging): Incoming {

@@ -11,6 +11,7 @@ import {
   removeTree,
   writeFileDurable,
 } from '../../os/files.ts';
+import { isEmptyEntry } from '../../engine/volume/places/whole-exchange.ts';
 
 /**
  * A restore leaves the paths of the system alone. Such a path gets an empty stand-in beside it, and all later steps
@@ -58,12 +59,6 @@ export async function pathToReplace(name: string, suffix: string): Promise<strin
 export async function removeUnusedStandIn(name: string, suffix: string): Promise<void> {
   const standIn = standInOf(await resolveLinks(name), suffix);
   if (await isEmptyEntry(standIn)) await removeTree(standIn);
-}
-
-/** Whether a directory or a file exists, and has nothing in it. */
-export async function isEmptyEntry(path: string): Promise<boolean> {
-  const found = await fileFacts(path);
-  return found?.kind === 'dir' ? (await listDir(path)).length === 0 : found?.sizeBytes === 0;
 }
 
 function standInOf(path: string, suffix: string): string {

@@ -1,10 +1,10 @@
 import { dirname, join } from 'node:path';
 import type { ImportStep, ImportStepResult } from '../../api/docker-import.ts';
 import { randomHexId } from '../../base/ids.ts';
+import { VolumePlace } from '../../engine/volume/places/volume-place.ts';
 import { lastReserveOf, withinRoom } from '../../engine/volume/room.ts';
 import type { Incoming } from '../../engine/volume/volume-transfers.ts';
 import { importFailure } from '../../model/backups/docker-import.ts';
-import { asideOf } from '../../model/backups/records.ts';
 import { keptName } from '../../model/data/data-hold.ts';
 import { exchange } from '../../os/exchange.ts';
 import { ensureDir, freeBytes, listDir, removeTree, renamePath, syncDir } from '../../os/files.ts';
@@ -13,7 +13,6 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { syncTree } from '../../os/programs/rsync.ts';
 import { approach, complete, filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
-import { installAside } from '../data-steps/restore-steps.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { servingStep } from '../data-steps/steps.ts';
@@ -72,19 +71,14 @@ async function perform(
       }
       return {};
     case 'fetch': {
-      const [place, suffix] = [{ kind: 'volume', name: step.name } as const, step.suffix];
-      const handOver = async (dir: string): Promise<void> => {
+      const fetch = async (): Promise<string> => {
+        const dir = dirname(await transfers.received(incoming));
         await complete({ source: inDocker, dir }, signal);
-        const aside = { name: asideOf(place, suffix), id: suffix };
-        await transfers.receiveBy(
-          aside,
-          (to) => renamePath(filesOf({ dir }), filesOf({ dir: to })),
-          signal,
-        );
-        await transfers.discard(incoming);
+        return filesOf({ dir });
       };
-      await transfers.receiveBy(incoming, handOver, signal);
-      return installAside(context, { place, suffix });
+      const inode = await new VolumePlace(context.engine, step).stage(fetch, signal);
+      await transfers.discard(incoming);
+      return { inode };
     }
     case 'return': {
       const copy = await copyBack(context, step.backFrom, inDocker);

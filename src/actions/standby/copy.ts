@@ -15,6 +15,7 @@ import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { copyImages } from '../volume-data/copy-images.ts';
 import { joinSteps, runStep, takeStep as takeVolumeStep } from '../data-steps/steps.ts';
+import { arrivalObstacle } from '../data-steps/arrival.ts';
 
 export function takeStep(
   node: Node,
@@ -35,6 +36,7 @@ export async function copyToStandby(
   const { id, names, slots, pauseMsMax } = round;
   const [from, to] = [context.node(round.fromNodeId), context.node(round.toNodeId)];
   const { base = null, roomBytes = 0 } = await takeStep(to, { kind: 'begin', id }, { signal });
+  await requireTakeover({ from, to, names }, signal);
   // An image that was built on the other node would be lost with that node.
   await copyImages(context, { from, to, tasks: round.tasks, signal }, ({ message }) =>
     context.log.warn('volume.standby-lacks-image', { node: to.hostname, error: message }),
@@ -69,6 +71,25 @@ export async function copyToStandby(
   await takeStep(to, { kind: 'seal', ...step }, { signal });
   const { afterMs, pauseMs } = snapshot;
   return { generation, nodeId: to.id, fromNodeId: from.id, timeMs: beganMs + afterMs, pauseMs, volumes };
+}
+
+/** Fails the round if a promotion would fail, so that `status` says so while the original still runs. */
+async function requireTakeover(
+  { from, to, names }: { readonly from: Node; readonly to: Node; readonly names: readonly string[] },
+  signal: AbortSignal,
+): Promise<void> {
+  const there = await takeVolumeStep(
+    to,
+    { kind: 'survey', names, slots: [], isSized: false },
+    { signal },
+  );
+  const obstacle = await arrivalObstacle(from, there, signal);
+  if (obstacle !== null)
+    throw new AppError({
+      code: 'CLUSTER_STANDBY_FAILED',
+      message: `a copy on ${to.hostname} could not take over: ${obstacle.message}`,
+      hint: obstacle.hint,
+    });
 }
 
 /** A survey only has the sum of the sizes, so each volume gets its own. */

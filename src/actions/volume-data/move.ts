@@ -26,6 +26,7 @@ import {
 import { copyImages } from './copy-images.ts';
 import { joinSteps, takeStep } from '../data-steps/steps.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
+import { arrivalObstacle } from '../data-steps/arrival.ts';
 
 /** `volume move`: nothing is copied unless all of it can move. */
 export async function moveNamed(command: Command, name: string, reference: string): Promise<void> {
@@ -235,7 +236,7 @@ async function survey(
   } as const;
   const { volumes = [], sizeBytes = 0 } = await takeStep(from, step, { signal });
   const there = await takeStep(to, { ...step, slots: [], isSized: false }, { signal });
-  const refuse = (reason: string, hint: string): AppError =>
+  const refuse = (reason: string, hint: string | undefined): AppError =>
     new AppError({ code: 'CLUSTER_MOVE_REFUSED', message: `${to.hostname} ${reason}`, hint });
   const missing = step.names.find(
     (name) => isPathVolume(name) && !volumes.some((one) => one.name === name),
@@ -255,6 +256,8 @@ async function survey(
     if (!volumes.some((one) => one.name === name))
       throw refuse(`has files for volume ${name}, and ${from.hostname} has none`, 'see docs/data.md');
   }
+  const obstacle = await arrivalObstacle(from, there, signal);
+  if (obstacle !== null) throw refuse(`can't take the data: ${obstacle.message}`, obstacle.hint);
   const { freeBytes = 0, roomBytes = freeBytes } = there;
   const space = `has ${humanSize(freeBytes)} free, and the data needs ${humanSize(sizeBytes)}`;
   if (sizeBytes + lastReserveOf(freeBytes) > freeBytes)

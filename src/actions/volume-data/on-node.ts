@@ -2,7 +2,6 @@ import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import { volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import type { VolumeInfo } from '../../model/container.ts';
-import { copyLabels } from '../../model/data/data-hold.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
@@ -11,6 +10,8 @@ import { servingStep, warningsTo } from '../data-steps/steps.ts';
 import { usersOf, whileStopped } from '../../engine/volume/volume-users.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { pathVolume } from '../../engine/volume/path-volumes.ts';
+import { describePlace } from '../../engine/volume/places/describe-place.ts';
+import { installReceived } from '../../engine/volume/places/install.ts';
 
 /** A node's part in a move, a backup or a restore. */
 export function serveStep(context: Context, step: VolumeStep): Serve {
@@ -39,12 +40,8 @@ async function perform(
       });
       return {};
     case 'install': {
-      const aside = { name: step.asideName, labels: { [copyLabels.of]: step.name } };
-      return {
-        isReplaced: await whileStopped(engine, { ...step, signal }, () =>
-          transfers.install(step, aside),
-        ),
-      };
+      const kept = await installReceived(engine, step, signal);
+      return kept === null ? { isReplaced: false } : { isReplaced: true, kept };
     }
     case 'link':
       await transfers.link(step, signal);
@@ -96,6 +93,7 @@ async function survey(
   ).survey(isSized ? found.map((one) => one.name) : [], facts.hostname);
   return {
     ...sizes,
+    places: await Promise.all(group.names.map((name) => describePlace(context.engine, name))),
     volumes: found.map(({ name, labels, createdMs }) => ({
       name,
       labels,

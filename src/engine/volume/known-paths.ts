@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import type { Log } from '../../base/log.ts';
 import { mapOf, parseJsonText, text } from '../../base/shape.ts';
-import { listMounts, type MountPoint } from '../../os/mount.ts';
+import { listMounts, mountOf, type MountPoint } from '../../os/mount.ts';
 import {
   listDirSync,
   readTextSync,
@@ -67,16 +67,12 @@ export function openKnownPaths(options: Options): KnownPaths {
       return isUnattended || (entries ?? 0) === 0 ? { path, mountPoint: former } : null;
     }
     if (!isUnattended || !isCreated || statFileSync(path) !== null) return null;
-    const isScratch = scratchTrees.some((one) => isWithin(one, path)) || mountOf(path)?.type === 'tmpfs';
+    const isScratch = scratchTrees.some((one) => isWithin(one, path)) || diskOf(path)?.type === 'tmpfs';
     return isScratch ? null : { path, mountPoint: null };
   }
 
   const realMounts = (): MountPoint[] => mounts().filter((one) => one.type !== 'autofs');
-  const mountOf = (path: string): MountPoint | undefined =>
-    realMounts()
-      .filter((one) => isWithin(one.target, path))
-      .sort((a, b) => a.target.length - b.target.length)
-      .at(-1);
+  const diskOf = (path: string): MountPoint | undefined => mountOf(path, realMounts());
 
   return {
     check: (owner, paths, { isUnattended }) => {
@@ -94,13 +90,13 @@ export function openKnownPaths(options: Options): KnownPaths {
         const key = `${owner} ${path}`;
         awaited.delete(key);
         givenUp.delete(key);
-        remember(key, mountOf((isCreated ? resolvedPath(path) : null) ?? path)?.target ?? '/');
+        remember(key, diskOf((isCreated ? resolvedPath(path) : null) ?? path)?.target ?? '/');
       }
     },
     noteRunning: (owner, paths) => {
       for (const { path } of paths)
         if (!mountPoints.has(`${owner} ${path}`))
-          remember(`${owner} ${path}`, mountOf(path)?.target ?? '/');
+          remember(`${owner} ${path}`, diskOf(path)?.target ?? '/');
     },
     noteLost: (owner, paths) => {
       for (const path of paths) remember(`${owner} ${path}`, lostMark);

@@ -16,6 +16,7 @@ import { pinSubpath } from './pinned-mount.ts';
 import { mountOnce, unmountVolume } from './remote-mounts.ts';
 import {
   checkVolumeName,
+  installNotesName,
   isVolumeName,
   type StoredVolume,
   type VolumeFiles,
@@ -178,7 +179,8 @@ export function localVolumes(options: {
     usersOf: options.usersOf,
     recover: async () => {
       for (const name of await listDir(options.root)) {
-        if (name.startsWith('.')) await removeTree(join(options.root, name));
+        if (name.startsWith('.') && name !== installNotesName)
+          await removeTree(join(options.root, name));
         else if (isVolumeName(name) && statFileSync(dirOf(name))?.isDirectory === true)
           await recoverVolume(files, name, options.clock.nowMs());
       }

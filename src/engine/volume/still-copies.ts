@@ -15,7 +15,7 @@ import {
   hasExactTimes,
   type StillCopy,
 } from '../../os/standby/still-copy.ts';
-import { treeSizes } from '../../os/tree-size.ts';
+import { measureData } from '../../os/tree-size.ts';
 import type { Engine as WholeEngine } from '../engine.ts';
 import { cachedCopies, type CachedCopy } from './cached-copies.ts';
 import { roomIn, withinRoom } from './room.ts';
@@ -167,7 +167,9 @@ async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<void> {
 
 async function sizeOf(path: string): Promise<number> {
   const facts = await fileFacts(path);
-  return facts?.kind === 'file' ? facts.sizeBytes : ((await treeSizes([path])).get(path) ?? 0);
+  return facts?.kind === 'file'
+    ? facts.sizeBytes
+    : ((await measureData([path])).get(path)?.sizeBytes ?? 0);
 }
 
 function copyError(message: string): AppError {

@@ -25,6 +25,9 @@ export type StoredVolume = {
   readonly isFilled: boolean;
 };
 
+/** The directory among the volumes with the notes of places/install.ts. Earlier versions delete it at their start. */
+export const installNotesName = '.installs';
+
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}$/;
 
 /** The directories of volumes: `<root>/<name>/volume.json` describes a volume, `_data` has its files. */

@@ -8,11 +8,10 @@ import {
   pathExists,
   removeTree,
   renameDurable,
-  syncDir,
   writeFileDurable,
 } from '../../os/files.ts';
 import { originLabel } from '../../model/data/snapshots.ts';
-import { exchange } from '../../os/exchange.ts';
+import { resolveLinks } from '../../os/exchange.ts';
 import { type Pipe, requireProgram } from '../../os/programs/program-pipe.ts';
 import {
   type CopyPass,
@@ -21,14 +20,14 @@ import {
   sendTree,
   syncTree,
 } from '../../os/programs/rsync.ts';
-import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
+import { measureData, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
 import { lastReserveOf, roomIn, usableBytes, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { storedNameOf } from './stored-name.ts';
 import { resolveHostPath } from '../../os/paths/own-dir.ts';
-import { installPath, steadyPlaceOf, wrapFile } from './path-volumes.ts';
+import { steadyPlaceOf, wrapFile } from './path-volumes.ts';
 
 /** The files that a move or a restore brings for a volume. `id` is that of the command. */
 export type Incoming = { readonly name: string; readonly id: string };
@@ -56,17 +55,13 @@ export type VolumeTransfers = {
     fill: (dir: string) => Promise<void>,
     signal: AbortSignal,
   ) => Promise<void>;
-  /**
-   * Makes the received files those of the volume, at once and durably. If it had files, they become the volume `aside`:
-   * returns whether it had.
-   */
-  readonly install: (
-    incoming: Incoming & { readonly labels: Labels },
-    aside: { readonly name: string; readonly labels: Labels },
-  ) => Promise<boolean>;
+  /** The directory with the received files, without links. Errors: ENGINE_VOLUME_COPY if it is gone. */
+  readonly received: (incoming: Incoming) => Promise<string>;
+  /** Makes a new volume of the received files, at once and durably. One with files becomes `NAME.old`. */
+  readonly makeVolume: (incoming: Incoming, labels: Labels) => Promise<void>;
   readonly discard: (incoming: Incoming) => Promise<void>;
-  /** Gives a volume whose files were replaced a new origin, as `install` does. */
-  readonly renew: (name: string) => Promise<void>;
+  /** Gives a volume whose files were replaced a new time of creation, and these labels or else a new origin. */
+  readonly renew: (name: string, labels?: Labels) => Promise<void>;
 };
 
 type Parts = {
@@ -97,7 +92,7 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
       await ensureDir(root, 0o711);
       const sizes = [
         ...(
-          await measureTrees(
+          await measureData(
             names.map((name) => (isPathVolume(name) ? resolveHostPath(name) : files.dataOf(name))),
           )
         ).values(),
@@ -145,13 +140,15 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
       await fill(dir);
       if (await pathExists(dir)) await syncTree(dir, signal);
     },
-    install: (incoming, aside) => parts.locked(incoming.name, () => install(parts, incoming, aside)),
-    renew: (name) =>
+    received: (incoming) => received(root, incoming),
+    makeVolume: (incoming, labels) =>
+      parts.locked(incoming.name, () => makeVolume(parts, incoming, labels)),
+    renew: (name, given) =>
       parts.locked(name, async () => {
         const stored = await files.read(name);
         if (stored === null) return;
         const { [originLabel]: _, ...labels } = stored.labels;
-        await files.write(name, { ...stored, labels, createdMs: parts.nowMs() });
+        await files.write(name, { ...stored, labels: given ?? labels, createdMs: parts.nowMs() });
       }),
     discard: async (incoming) => {
       const dir = dirOf(root, incoming);
@@ -166,26 +163,24 @@ function dirOf(root: string, { name, id }: Incoming): string {
   return join(root, '.incoming', storedNameOf(name), id);
 }
 
-async function install(
+async function received(root: string, incoming: Incoming): Promise<string> {
+  const dir = join(dirOf(root, incoming), '_data');
+  if (await pathExists(dir)) return resolveLinks(dir);
+  throw refusal(
+    `the copy of volume ${incoming.name} is gone, because the daemon of its new node was restarted`,
+  );
+}
+
+async function makeVolume(
   { root, files, nowMs }: Parts,
-  ...[incoming, aside]: Parameters<VolumeTransfers['install']>
-): Promise<boolean> {
-  const { name, labels } = incoming;
+  incoming: Incoming,
+  labels: Labels,
+): Promise<void> {
+  const { name } = incoming;
   const dir = dirOf(root, incoming);
-  if (!(await pathExists(join(dir, '_data'))))
-    throw refusal(
-      `the copy of volume ${name} is gone, because the daemon of its new node was restarted`,
-    );
-  if (isPathVolume(name))
-    return installPath(join(dir, '_data'), {
-      name,
-      labels,
-      suffix: aside.name.slice(name.length),
-    }).finally(() => removeTree(join(dir, '..')));
-  checkVolumeName(aside.name);
-  const existing = await files.read(name);
-  if (Object.keys(existing?.options ?? {}).length > 0)
-    throw refusal(`the new node has a volume ${name} with driver options`);
+  // The agent may have created it from its record, or a restore may have fetched another part for it before.
+  if ((await listDir(files.dataOf(name))).length === 0) await files.discard(name);
+  else await renameDurable(files.dirOf(name), files.dirOf(`${name}.old`));
   const stored: StoredVolume = {
     version: 1,
     driver: 'local',
@@ -194,18 +189,9 @@ async function install(
     createdMs: nowMs(),
     isFilled: false,
   };
-  const first = existing === null ? { name, labels } : aside;
-  await writeFileDurable(join(dir, 'volume.json'), JSON.stringify({ ...stored, labels: first.labels }));
-  await renameDurable(dir, files.dirOf(first.name));
+  await writeFileDurable(join(dir, 'volume.json'), JSON.stringify(stored));
+  await renameDurable(dir, files.dirOf(name));
   await removeTree(join(dir, '..'));
-  if (existing === null) return false;
-  // The volume has all its old files or all its new ones, whenever the power fails.
-  exchange(files.dataOf(name), files.dataOf(aside.name));
-  await Promise.all([name, aside.name].map((one) => syncDir(files.dirOf(one))));
-  await files.write(name, stored);
-  if ((await listDir(files.dataOf(aside.name))).length > 0) return true;
-  await files.discard(aside.name);
-  return false;
 }
 
 function refusal(message: string): AppError {

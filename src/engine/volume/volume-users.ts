@@ -1,9 +1,11 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
-import type { Engine } from '../engine.ts';
+import type { Engine as WholeEngine } from '../engine.ts';
 import { type ContainerInfo, isUp } from '../../model/container.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
+
+type Engine = Pick<WholeEngine, 'containers' | 'volumes'>;
 
 /** The IDs of the containers that see files of the path, except monitors that mount a directory of the system. */
 export function containersWithPath({ containers }: Engine, path: string): string[] {

@@ -1,18 +1,27 @@
-import { constants } from 'node:fs';
-import { access, readdir, rename } from 'node:fs/promises';
+import { readdir, rename } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
-import { ensureDir, fileFacts, listDir, pathExists, realPathOrSame, syncDir } from '../files.ts';
+import {
+  ensureDir,
+  fileFacts,
+  isReadOnly,
+  listDir,
+  pathExists,
+  realPathOrSame,
+  syncDir,
+} from '../files.ts';
 import { errorName } from '../libc.ts';
 import { listMounts } from '../mount.ts';
 import { run } from '../spawn.ts';
 import { setOwnerAndMode } from '../sync-files.ts';
+import { moveTree } from '../programs/rsync.ts';
+import { stagingPrefix } from './staging-names.ts';
 
 /**
- * A mount point can't be renamed, and a directory above one would take it along. Such a directory is *fixed*, and a
- * restore exchanges its entries instead. Each fixed directory gets a staging directory on its own file system:
+ * A mount point can't be renamed, and a directory above one would take it along. Such a directory is *fixed*, and
+ * its entries are exchanged instead. Each fixed directory gets a staging directory on its own file system:
  *
- *     DIR/.flotilla-SUFFIX/new       the restored entries
+ *     DIR/.flotilla-SUFFIX/new       the next entries
  *     DIR/.flotilla-SUFFIX/leaving   the former entries, while some of them are still in DIR, or are returning there
  *     DIR/.flotilla-SUFFIX/old       all former entries
  *
@@ -27,8 +36,6 @@ export type FixedTree = {
   /** Mounts that can't get other entries: files, and what is read-only. */
   readonly untouched: readonly string[];
 };
-
-export const stagingPrefix = '.flotilla-';
 
 /** In: a path without links. */
 export async function fixedTreeOf(path: string): Promise<FixedTree> {
@@ -50,10 +57,10 @@ export function stagingOf(dir: string, suffix: string): string {
   return join(dir, stagingPrefix + suffix);
 }
 
-/** `fetchTo` writes the whole tree below a directory, and returns its path. Each fixed directory gets its share. */
+/** Gives each fixed directory its share of a tree. `fetchTo` returns that tree, and may write it below `dir`. */
 export async function stageEntries(
   tree: FixedTree,
-  suffix: string,
+  { suffix, signal }: { readonly suffix: string; readonly signal: AbortSignal },
   fetchTo: (dir: string) => Promise<string>,
 ): Promise<void> {
   for (const dir of tree.dirs) await makeStaging(dir, suffix);
@@ -63,9 +70,11 @@ export async function stageEntries(
     const target = join(stagingOf(dir, suffix), 'new');
     // NOTE: a link in the backup would lead anywhere on this node.
     if ((await isDir(share)) && (await realPathOrSame(share)) === share)
-      await program(['mv', '--no-target-directory', '--', share, target]);
-    else await makeDirLike(target, dir);
-    await program(['sync', '--file-system', target]);
+      await moveTree(share, target, signal);
+    else {
+      await makeDirLike(target, dir);
+      await program(['sync', '--file-system', target]);
+    }
   }
 }
 
@@ -86,14 +95,19 @@ export async function stageFormerEntries(
 /** Returns false, and changes nothing, if a staging directory is gone. */
 export async function exchangeEntries(
   tree: FixedTree,
-  { suffix, isUndo }: { readonly suffix: string; readonly isUndo: boolean },
+  {
+    suffix,
+    isUndo,
+    signal,
+  }: { readonly suffix: string; readonly isUndo: boolean; readonly signal?: AbortSignal },
 ): Promise<boolean> {
   for (const staging of tree.dirs.map((dir) => stagingOf(dir, suffix))) {
     if (!(await isDir(staging)) || !(await isDir(join(staging, 'new')))) return false;
     for (const path of ['leaving', 'old'].map((name) => join(staging, name)))
       if ((await pathExists(path)) && !(await isDir(path))) return false;
   }
-  for (const dir of tree.dirs) await (isUndo ? undoIn : exchangeIn)(dir, suffix, stayingIn(tree, dir));
+  for (const dir of tree.dirs)
+    await (isUndo ? undoIn : exchangeIn)(dir, suffix, { stays: stayingIn(tree, dir), signal });
   return true;
 }
 
@@ -104,7 +118,7 @@ export async function endExchange(
 ): Promise<boolean> {
   const stagings = dirs.map((dir) => stagingOf(dir, suffix));
   let isKept = false;
-  for (const old of isToKeep ? stagings.map((one) => join(one, 'old')) : [])
+  for (const old of isToKeep ? stagings.flatMap((one) => [join(one, 'old'), join(one, 'leaving')]) : [])
     isKept ||= (await isDir(old)) && (await listDir(old)).length > 0;
   if (!isKept) for (const staging of stagings) await removeExposedTree(staging);
   return isKept;
@@ -122,28 +136,30 @@ export function removeExposedTree(path: string): Promise<void> {
 }
 
 type Stays = (name: string) => boolean;
+type Moving = { readonly stays: Stays; readonly signal: AbortSignal | undefined };
 
-async function exchangeIn(dir: string, suffix: string, stays: Stays): Promise<void> {
+async function exchangeIn(dir: string, suffix: string, moving: Moving): Promise<void> {
   const { next, leaving, old } = placesIn(dir, suffix);
   if (!(await pathExists(old))) {
     await makeDirLike(leaving, dir);
-    await moveEntries(dir, leaving, stays);
+    await moveEntries(dir, leaving, moving);
     await rename(leaving, old);
     await syncDir(dirname(old));
   }
-  await moveEntries(next, dir, stays);
-  await copyOwner(next, dir);
+  await moveEntries(next, dir, moving);
+  await copyAttributes(next, dir);
+  await syncDir(dir);
 }
 
-async function undoIn(dir: string, suffix: string, stays: Stays): Promise<void> {
+async function undoIn(dir: string, suffix: string, moving: Moving): Promise<void> {
   const { next, leaving, old } = placesIn(dir, suffix);
   if (await pathExists(old)) {
-    await moveEntries(dir, next, stays);
-    await copyOwner(old, dir);
+    await moveEntries(dir, next, moving);
+    await copyAttributes(old, dir);
     await rename(old, leaving);
     await syncDir(dirname(old));
   }
-  if (await pathExists(leaving)) await moveEntries(leaving, dir, stays);
+  if (await pathExists(leaving)) await moveEntries(leaving, dir, moving);
 }
 
 function placesIn(dir: string, suffix: string): Readonly<Record<'next' | 'leaving' | 'old', string>> {
@@ -157,9 +173,10 @@ function stayingIn({ dirs, untouched }: FixedTree, dir: string): Stays {
 }
 
 /** Names are bytes, because they need not be UTF-8. */
-async function moveEntries(from: string, to: string, stays: Stays): Promise<void> {
+async function moveEntries(from: string, to: string, { stays, signal }: Moving): Promise<void> {
   const pathIn = (dir: string, name: Buffer): Buffer => Buffer.concat([Buffer.from(`${dir}/`), name]);
   for (const name of await readdir(from, { encoding: 'buffer' })) {
+    signal?.throwIfAborted();
     if (stays(name.toString())) continue;
     const move = (): Promise<void> => rename(pathIn(from, name), pathIn(to, name));
     // After a power cut, a container of another application may have created that name again.
@@ -179,23 +196,22 @@ async function makeStaging(dir: string, suffix: string): Promise<void> {
 
 async function makeDirLike(path: string, model: string): Promise<void> {
   await ensureDir(path);
-  await copyOwner(model, path);
+  await copyAttributes(model, path);
 }
 
-async function copyOwner(from: string, to: string): Promise<void> {
+/** NOTE: `cp` can't copy the attributes of a directory without its entries. */
+const attributesScript = `all() { tar --acls --xattrs --xattrs-include='*' --numeric-owner --file=- "$@"; }
+(cd "$1" && all --create --no-recursion .) | (cd "$2" && all --extract --same-permissions --no-same-owner --touch)`;
+
+/** Gives a directory the owner and mode of another one, and its ACLs and extended attributes if the disk has those. */
+async function copyAttributes(from: string, to: string): Promise<void> {
   const facts = await fileFacts(from);
+  await run(['sh', '-c', attributesScript, 'sh', from, to]);
   if (facts !== null) setOwnerAndMode(to, facts, facts.mode);
 }
 
 async function isDir(path: string): Promise<boolean> {
   return (await fileFacts(path))?.kind === 'dir';
-}
-
-function isReadOnly(dir: string): Promise<boolean> {
-  return access(dir, constants.W_OK).then(
-    () => false,
-    (error: unknown) => errorName(error) === 'EROFS',
-  );
 }
 
 async function program(argv: readonly [string, ...string[]]): Promise<void> {

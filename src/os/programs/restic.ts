@@ -1,6 +1,6 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { listOf, number, object, optional, parseJsonText, type Shape, text } from '../../base/shape.ts';
-import { stagingPrefix } from '../paths/entry-exchange.ts';
+import { keptEntriesGlob } from '../paths/staging-names.ts';
 import type { Pipe } from './program-pipe.ts';
 import { isDamage, type Repository, restic, resticFailure } from './restic-process.ts';
 
@@ -84,7 +84,7 @@ export async function backUp(
   const argv = ['backup', '--json', '--quiet', `--host=${host}`, `--tag=${tags.join(',')}`];
   const printed =
     'dir' in source
-      ? await restic(repository, [...argv, `--exclude=${stagingPrefix}replaced-*`, source.name], {
+      ? await restic(repository, [...argv, `--exclude=${keptEntriesGlob}`, source.name], {
           cwd: source.dir,
         })
       : await restic(repository, [...argv, '--stdin', `--stdin-filename=${source.name}`], source);

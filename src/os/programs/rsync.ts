@@ -5,6 +5,7 @@ import { writeFileWhole } from '../files.ts';
 import { type Pipe, type ProgramEnd, runPiped } from './program-pipe.ts';
 import { errorName } from '../libc.ts';
 import { run, startChild } from '../spawn.ts';
+import { keptEntriesGlob } from '../paths/staging-names.ts';
 
 /**
  * - live: the source is in use, so files may change or vanish
@@ -49,6 +50,7 @@ const exactFlags = [
   '--numeric-ids',
   // Times count to the nanosecond.
   '--modify-window=-1',
+  `--exclude=${keptEntriesGlob}`,
 ];
 /** Its "remote shell" connects it with the descriptors 3 and 4. */
 const pipeFlags = ['--blocking-io', `--rsh=sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3'`];
@@ -185,6 +187,12 @@ function killGroup(pid: number): void {
   } catch (error) {
     if (errorName(error) !== 'ESRCH') throw error;
   }
+}
+
+/** Renames a file or a tree, or copies it if the target is on another disk, and writes it to that disk. */
+export async function moveTree(source: string, target: string, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  await runCopyScript('mv -T -- "$1" "$2"; sync --file-system -- "$2"', [source, target], signal);
 }
 
 /** Writes the file system of a directory to disk. Errors: ENGINE_VOLUME_COPY. */

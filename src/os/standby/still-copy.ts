@@ -6,6 +6,7 @@ import { copyLocally, runCopyScript, syncTree } from '../programs/rsync.ts';
 import { realClock } from '../real-clock.ts';
 import { fileSystemsOf } from './file-systems.ts';
 import { patchFile } from './patch-file.ts';
+import { keptEntriesGlob } from '../paths/staging-names.ts';
 
 /**
  * A copy of a directory at one moment, on the same machine. `approach` copies while programs write. `complete` copies
@@ -25,7 +26,9 @@ export function filesOf({ dir }: Pick<StillCopy, 'dir'>): string {
 }
 
 /** Prints the entries of sources in the form of `known`, unsorted. */
-const listFunction = `list() { find -H "$@" -ignore_readdir_race -printf './%P//%y %i %C@ %s\\0'; }`;
+const listFunction = `list() {
+  find -H "$@" -ignore_readdir_race -name '${keptEntriesGlob}' -prune -o -printf './%P//%y %i %C@ %s\\0'
+}`;
 
 /** Lists the source. In: the source, the directory of the copy. */
 const listScript = `${listFunction}

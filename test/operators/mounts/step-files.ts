@@ -16,6 +16,7 @@ export const identityOf = onDisk(exchanging.identityOf);
 export const resolveLinks = onDisk(exchanging.resolveLinks);
 export const ensureDir = onDisk(files.ensureDir);
 export const fileFacts = onDisk(files.fileFacts);
+export const isReadOnly = onDisk(files.isReadOnly);
 export const listDir = onDisk(files.listDir);
 export const pathExists = onDisk(files.pathExists);
 export const readTextIfThere = onDisk(files.readTextIfThere);
@@ -29,6 +30,6 @@ export const setOwnerAndMode = onDisk(syncFiles.setOwnerAndMode);
 // No simulated power cut loses a file.
 export async function syncDir(): Promise<void> {}
 
-export { renamePath as renameDurable, syncDir as syncTree };
+export { renamePath as moveTree, renamePath as renameDurable, syncDir as syncTree };
 export * from '../../../src/os/packed-files.ts';
 export { freeBytes } from '../memory-files.ts';

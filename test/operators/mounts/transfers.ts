@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { pathVolume as realPathVolume } from '../../../src/engine/volume/path-volumes.ts';
 import { storedNameOf } from '../../../src/engine/volume/stored-name.ts';
 import type { Incoming, VolumeTransfers } from '../../../src/engine/volume/volume-transfers.ts';
-import { isPathVolume, singleFileLabel, singleFileName } from '../../../src/model/data/path-volume.ts';
+import { isPathVolume, singleFileName } from '../../../src/model/data/path-volume.ts';
 import type { Pipe } from '../../../src/os/programs/program-pipe.ts';
 import type { Machine } from '../machine.ts';
 import { receiveEntries, sendEntries } from '../transfers.ts';
@@ -54,16 +54,14 @@ export function transfersOnDisk({ name: machineName, engine }: Machine): Partial
   return {
     send: (name, pipe) => sendFiles(placeOf(name), pipe),
     receive: (incoming, pipe, signal) => receiveFiles(join(dirOf(incoming), '_data'), pipe, signal),
-    receiveBy: (incoming, fill) => fill(dirOf(incoming)),
-    install: async (incoming) => {
-      const { name, labels } = incoming;
-      if (!isPathVolume(name))
-        await engine.volumes.create({ name, labels, driver: 'local', options: {} });
-      replace(
-        placeOf(name),
-        join(dirOf(incoming), '_data', singleFileLabel in labels ? singleFileName : ''),
-      );
-      return false;
+    receiveBy: (incoming, fill) => {
+      mkdirSync(dirOf(incoming), { recursive: true });
+      return fill(dirOf(incoming));
+    },
+    received: async (incoming) => join(dirOf(incoming), '_data'),
+    makeVolume: async (incoming, labels) => {
+      await engine.volumes.create({ name: incoming.name, labels, driver: 'local', options: {} });
+      replace(placeOf(incoming.name), join(dirOf(incoming), '_data'));
     },
     discard: async (incoming) => rmSync(dirOf(incoming), { recursive: true, force: true }),
   };
