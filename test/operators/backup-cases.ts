@@ -3,7 +3,7 @@ import { turnOn, untilBack } from './faults.ts';
 import { containersOf, expectRunning } from './interruptions.ts';
 import type { Machine } from './machine.ts';
 import { meetingCases } from './meetings.ts';
-import { movedPathCases } from './moved-path-cases.ts';
+import { drainedPathCases, movedPathCases } from './moved-path-cases.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
 import { planCases } from './plan-cases.ts';
@@ -61,6 +61,7 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
     ...hostnameCases,
     ...writerCases,
     ...movedPathCases,
+    ...drainedPathCases,
   })) {
     if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;

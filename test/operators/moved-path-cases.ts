@@ -49,3 +49,22 @@ export const movedPathCases = wikiCases(
     ]),
   ),
 );
+
+export const drainedPathCases = wikiCases({
+  'a drain moves the data of an application that is down to one node': async ({ operator, up, run }) => {
+    const [first] = operator.cluster.machines;
+    const volumes = ['./pgdata:/db', './pgdata/wal:/wal', './uploads:/uploads', 'db:/more'];
+    await up({ pg: { ...db, volumes } });
+    const row = { name: 'row', modifiedMs: 1 };
+    first.binds.get(`${operator.directory}/pgdata`).add(row);
+    await run('compose -p wiki down');
+    await run(`node update --availability drain --move-data ${first.name}`);
+    await up({ pg: { ...db, volumes } });
+    const holder = [...operator.cluster.machines].find((one) =>
+      one.runningContainers.some(({ service }) => service === 'pg'),
+    );
+    assert.notEqual(holder, first);
+    assert.ok(holder.binds.get(`${operator.directory}/pgdata`).has(row));
+    await run(`node update --availability active ${first.name}`);
+  },
+});

@@ -55,9 +55,17 @@ export async function moveNamed(command: Command, name: string, reference: strin
 export async function moveAll(command: Command, reference: string): Promise<void> {
   const { holds, context, signal, report } = command;
   const node = command.nodeOf(reference);
+  // Data that no service mounts goes to one node, because the next `up` may need it together.
+  let unusedTo: string | null = null;
   for (const group of holds.groupsOnNode(node.id)) {
     try {
-      await move(command, holds.planMove(group, null));
+      const isUnused = group.serviceIds.length === 0;
+      const planned = holds.planMove(
+        group,
+        isUnused && unusedTo !== null ? command.nodeOf(unusedTo) : null,
+      );
+      await move(command, planned);
+      if (isUnused) unusedTo = planned.toNodeId;
     } catch (error) {
       if (!isAppError(error) || signal.aborted || !refusals.includes(error.code)) throw error;
       report({
@@ -68,13 +76,16 @@ export async function moveAll(command: Command, reference: string): Promise<void
     }
   }
   const left = context.queries.currentData(command.nodeOf(node.id));
+  const path = left.find((one) => one.kind === 'path')?.name;
   if (left.length > 0)
     throw new AppError({
       code: 'CLUSTER_MOVE_REFUSED',
       message: `data stays on ${node.hostname}: ${left.map(dataText).join(', ')}`,
-      hint: left.some((one) => one.kind === 'path')
-        ? 'a path outside a project only moves if you name it: flotilla volume move PATH NODE'
-        : 'the warnings say why',
+      hint:
+        path === undefined
+          ? 'the warnings say why'
+          : `move a path by its name: \`flotilla volume move ${shellWord(path)} NODE\`; ` +
+            `or give it up: \`flotilla node update --forget-data ${shellWord(path)} ${node.hostname}\``,
     });
 }
 

@@ -22,6 +22,8 @@ export type DataRecord = {
   readonly sinceMs: number;
   /** Of a path: its mount had `x-backup: false`. Only `compose run` records false, and only since 0.5.0. */
   readonly isLeftOut?: boolean;
+  /** Of a path: it is in the project's directory, which the store forgets with `down`. Recorded since 0.6.0. */
+  readonly isInProject?: true;
 };
 
 /** Data on a node, as shown to people. */

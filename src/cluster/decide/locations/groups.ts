@@ -15,7 +15,13 @@ import { isLocalVolume } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { type Location, locationsOf } from './record.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
-import { pathVolumesNamed, projectPathsOf, servicesWithPath, volumeWithId } from './path-volumes.ts';
+import {
+  pathVolumesNamed,
+  projectPathsOf,
+  servicesWithPath,
+  unmountedProjectPaths,
+  volumeWithId,
+} from './path-volumes.ts';
 
 type Seed = Pick<DataGroup, 'nodeId' | 'volumeIds' | 'serviceIds'>;
 
@@ -90,7 +96,7 @@ function loansOn(view: View, nodeId: string): string[][] {
 /** The groups of all volumes on a node, named and anonymous, and of its paths in projects, without old copies. */
 export function groupsOnNode(view: View, nodeId: string): DataGroup[] {
   const groups: DataGroup[] = [];
-  for (const volume of allOf(view, 'volume'))
+  for (const volume of [...allOf(view, 'volume'), ...unmountedProjectPaths(view, nodeId)])
     if (volume.nodeId === nodeId && isPresentAndLocal(volume) && !isOldCopy(volume))
       if (!groups.some((one) => one.volumeIds.includes(volume.id)))
         groups.push(groupOf(view, { nodeId, volumeIds: [volume.id], serviceIds: [] }));

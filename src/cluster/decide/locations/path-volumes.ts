@@ -75,6 +75,20 @@ export function projectPathsOf(view: View, service: ServiceObject): VolumeObject
   );
 }
 
+/** The outermost paths in projects that a node has and no service mounts, as after `down`. */
+export function unmountedProjectPaths(view: View, nodeId: string): VolumeObject[] {
+  const records = (get(view, 'node', nodeId)?.data ?? []).filter((one) => one.isInProject === true);
+  return [...Map.groupBy(records, (one) => one.projectName)].flatMap(([projectName, own]) => {
+    const paths = pathVolumesOf(view, projectName).filter(
+      ({ name, nodeId: holderId }) =>
+        holderId === nodeId &&
+        own.some((one) => one.source === name) &&
+        servicesWithPath(view, projectName, name).length === 0,
+    );
+    return paths.filter((path) => !paths.some((one) => one !== path && isWithin(one.name, path.name)));
+  });
+}
+
 export function servicesWithPath(view: View, projectName: string, path: string): ServiceObject[] {
   return servicesOfProject(view, projectName).filter(
     (service) =>

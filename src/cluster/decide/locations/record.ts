@@ -16,7 +16,7 @@ import { patch } from '../draft.ts';
 import { isLeaving, mayHaveRun, neverRan } from '../facts.ts';
 import { asVersionOf, knownVersions } from '../versions.ts';
 import { isCopy } from './copies.ts';
-import { hasAnonymousVolumes, isLocalVolume, writtenPaths } from './mounts.ts';
+import { hasAnonymousVolumes, isLocalVolume, isProjectPath, writtenPaths } from './mounts.ts';
 import { activeSlots } from '../updates/active-slots.ts';
 
 export type Location = DataRecord & { readonly nodeId: string };
@@ -83,6 +83,12 @@ function mayWriteNodeData(
 export function recordData(view: View, projectName: string): Change[] {
   const byNode = Map.groupBy(locationsOf(view, projectName), (one) => one.nodeId);
   const recorded = (nodesWithRecords(view).get(projectName) ?? []).map((one) => one.id);
+  const lacksMark = (one: DataRecord): boolean =>
+    one.kind === 'path' &&
+    one.projectName === projectName &&
+    one.isInProject !== true &&
+    isProjectPath(view, projectName, one.source);
+  const marked = (one: DataRecord): DataRecord => (lacksMark(one) ? { ...one, isInProject: true } : one);
   return [...new Set([...recorded, ...byNode.keys()])].sort().flatMap((nodeId) => {
     const node = get(view, 'node', nodeId);
     if (node === undefined) return [];
@@ -92,11 +98,11 @@ export function recordData(view: View, projectName: string): Change[] {
     const before = new Set(recordsOf(node, projectName).map(keyHere));
     const added = locations.filter((one) => !before.has(keyOf(one))).map(recordOf);
     const isAnyGone = [...before].some((key) => !wanted.has(key));
-    if (added.length === 0 && !isAnyGone) return [];
+    if (added.length === 0 && !isAnyGone && !locations.some(lacksMark)) return [];
     const rest = (node.data ?? []).filter(
       (one) => one.projectName !== projectName || wanted.has(keyHere(one)),
     );
-    const data = withoutOldest(view, [...rest, ...added]);
+    const data = withoutOldest(view, [...rest, ...added].map(marked));
     if (JSON.stringify(data).length <= recordsLengthMax) return [patch<'node'>(node, { data })];
     // The data of existing containers is known without records.
     return isAnyGone ? [patch<'node'>(node, { data: rest })] : [];
