@@ -6,7 +6,7 @@ import { registerHooks } from 'node:module';
  */
 const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/agent\/\S+ \.\.\/os\/(sync-)?files\.ts$/, './memory-files.ts'],
-  [/\/src\/cli\/await-run\.ts node:timers\/promises$/, './memory-files.ts'],
+  [/\/src\/(cli\/await-run|wire\/request-body)\.ts node:timers\/promises$/, './memory-files.ts'],
   [/\/path-entries\.ts$/, './memory-files.ts'],
   [
     /\/src\/(agent|actions|engine\/volume\/places)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/,
@@ -55,6 +55,7 @@ const loadedOnDemand = [
   'actions/project-files/place',
   'actions/project-files/places',
   'actions/project-files/unlisted',
+  'actions/project-files/unrestored',
   'actions/schedules/backup-plans',
   'actions/schedules/perform-backup',
   'actions/standby/copy',
