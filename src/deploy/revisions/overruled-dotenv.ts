@@ -2,7 +2,7 @@ import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
 
-/** Names the variables of the caller's `.env` that a deployment ignores, because the application stores other values. */
+/** Names the variables of the caller's `.env` for which the application stores another value. */
 export async function* reportOverruledDotenv({
   source,
   found,

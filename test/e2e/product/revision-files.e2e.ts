@@ -99,7 +99,7 @@ test('two laptops and a push share one place, and replace no container', async (
   const repository = await server.repository('wiki');
   await repository.push(files);
   await ok(`git add wiki ${repository.url} --poll 0`);
-  await ok('git logs -f wiki');
+  expect(await ok('git logs -f wiki')).toMatch(/^Revision 2: deployed$/m);
   expect(await inside('wiki-app', 'cat /n.conf /a.xml /data/page; cut -d" " -f22 /proc/1/stat')).toBe(
     `n a page\n${id}`,
   );
