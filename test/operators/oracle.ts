@@ -1,4 +1,4 @@
-import { allOf } from '../../src/cluster/state/view.ts';
+import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { Service } from './application.ts';
 import type { Cluster } from './cluster.ts';
 import type { Container, Directory, Machine, Witness } from './machine.ts';
@@ -148,8 +148,9 @@ export class Oracle implements Witness {
     // The leader needs this long to notice a power cut, and a success that it has stored meanwhile stands.
     if (machines.some((one) => this.#world.nowMs - one.cutMs < 3_500)) return;
     const isInTouch = (machine: Machine): boolean => cluster.inTouchMs(machine) > readyMs + 2_000;
+    const view = cluster.store.log.view();
     // The restart policy ends a container that stays unhealthy. Like one that crashes, it was started.
-    const restarting = allOf(cluster.store.log.view(), 'task')
+    const restarting = allOf(view, 'task')
       .filter((one) => one.status.state === 'restarting')
       .map((one) => one.containerId);
     const pausing = machines
@@ -164,9 +165,20 @@ export class Oracle implements Witness {
       // A drain starts the replacement of a container first.
       const staying = certain.filter((one) => replicas === 0 || !cluster.isDrained(one.machine));
       const started = [...running, ...pausing.filter((one) => one.service === name)];
+      // A replica whose data is on a lost node follows later, if another one runs.
+      const waiting = allOf(view, 'task').filter(
+        (one) =>
+          one.serviceName === name &&
+          one.desired !== 'removed' &&
+          get(view, 'node', one.nodeId ?? '')?.status === 'down',
+      );
+      const least = Math.max(
+        Math.min(1, replicas),
+        replicas - new Set(waiting.map((one) => one.slot)).size,
+      );
       this.#world.count('checks of exit 0');
       if (
-        started.filter(isWanted).length >= replicas &&
+        started.filter(isWanted).length >= least &&
         staying.length <= replicas &&
         certain.every(isWanted)
       )
