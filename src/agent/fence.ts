@@ -46,6 +46,8 @@ export class Fence {
   #longestSilenceMs = 0;
   #hasHeard = false;
   #writers: readonly TaskObject[] = [];
+  /** The IDs of the tasks whose end was reported since the last assignment. */
+  readonly #reported = new Set<string>();
   #cancel: (() => void) | null = null;
 
   constructor(parts: FenceParts) {
@@ -62,6 +64,7 @@ export class Fence {
     this.#heardMs = this.#parts.clock.monotonicMs();
     this.#longestSilenceMs = 0;
     this.#hasHeard = true;
+    this.#reported.clear();
   }
 
   /** A node without such a task needs no timer. */
@@ -109,11 +112,12 @@ export class Fence {
   }
 
   #check(): void {
-    const { clock, log, silentMs, onIsolated, onFenceStop } = this.#parts;
+    const { clock, log, silentMs, onIsolated } = this.#parts;
     this.#checkLater();
     const nowMs = clock.monotonicMs();
     this.#heardMs = Math.max(this.#heardMs, nowMs - (silentMs() ?? 0));
     this.renewLeases();
+    if (!this.#hasHeard) this.#noteKilled();
     const beforeMs = this.#longestSilenceMs;
     this.#longestSilenceMs = Math.max(beforeMs, nowMs - this.#heardMs);
     const hasJustPassed = (ms: number): boolean => beforeMs < ms && ms <= this.#longestSilenceMs;
@@ -124,18 +128,23 @@ export class Fence {
       message: 'no contact with the leader',
       stopping: stopped.map((task) => task.containerName).join(' '),
     });
-    for (const task of stopped) onFenceStop?.({ task, timeMs: clock.nowMs(), by: 'agent' });
+    for (const task of stopped) this.#report({ task, timeMs: clock.nowMs(), by: 'agent' });
     onIsolated();
   }
 
-  /** Reports the containers that their lease has killed while no daemon ran. */
+  /** Reports the containers that the leases of a former daemon have killed. */
   #noteKilled(): void {
     for (const task of this.#leased()) {
       const { exitCode, oomKilled, finishedMs } = this.#parts.containers.get(task.containerId) ?? {};
       const isKilled = !this.#isUp(task) && exitCode === killedExitCode && oomKilled !== true;
       if (isKilled && task.desired === 'running' && finishedMs != null)
-        this.#parts.onFenceStop?.({ task, timeMs: finishedMs, by: 'lease' });
+        this.#report({ task, timeMs: finishedMs, by: 'lease' });
     }
+  }
+
+  #report(stop: FenceStop): void {
+    if (!this.#reported.has(stop.task.id)) this.#parts.onFenceStop?.(stop);
+    this.#reported.add(stop.task.id);
   }
 
   /** The sole writers that a standby copy would replace. They also have to end if this daemon does. */

@@ -270,7 +270,7 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly isSoleWriter?: boolean;
   /** A standby copy may have taken over: after a reboot, its node only starts it when it has heard the leader. */
   readonly awaitsLeader?: boolean;
-  /** With both flags: it is killed this long after its node's last contact. Read it through standby/lease.ts. */
+  /** With `failover: auto`, it is killed this long after its node's last contact. See standby/lease.ts. */
   readonly leaseMs?: number | null;
   /** Its data could be restored on another node, so its own node doesn't start it without a leader. */
   readonly hasBackup?: boolean;

@@ -61,7 +61,9 @@ async function timeBackup(machine: Machine, kind: string, { note }: BenchContext
     `longest wait of a write during the backup of ${kind}`,
     await longestGap(machine, beganMs),
   );
-  note(`${kind}: ${time.ours} s, with a wait of ${gap.ours} s. ${stderr.match(/^warning.*/gm)?.join(' ') ?? ''}`);
+  note(
+    `${kind}: ${time.ours} s, with a wait of ${gap.ours} s. ${stderr.match(/^warning.*/gm)?.join(' ') ?? ''}`,
+  );
   return [time, gap];
 }
 

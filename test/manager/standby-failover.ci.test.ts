@@ -65,6 +65,16 @@ describe('the time of a failover', () => {
     expect(rig.problems()[0].cause).toContain('may still be writing');
   });
 
+  test('also comes if the node was lost while it started a container', async () => {
+    const rig = await setUp(after('1m'), { versions });
+    await rig.decide(() =>
+      rig
+        .tasks()
+        .map((one) => patch(one, { status: { ...one.status, state: 'assigned', desired: null } })),
+    );
+    expect(await secondsToTakeOver(rig)).toBe(145);
+  });
+
   test('stops no container before the first copy', async () => {
     const { tasks, nodes } = await setUp(after('1m'), { versions, failing: 'node1 node3' });
     expect(tasks()).toMatchObject([{ isSoleWriter: false }]);
@@ -114,6 +124,26 @@ describe('the volumes of an application', () => {
     expect(copiesIn(rig)).toEqual(joint);
   });
 
+  test('keep the joint copy until the one that stays protected has its own', async () => {
+    const rig = await setUp({}, { versions, given: site(after('1m')) });
+    await confirm(rig);
+    rig.nodes.failing = 'node1 node3';
+    await rig.up(site(undefined, after('1m')));
+    await pass(70);
+    expect(copiesIn(rig)).toEqual(joint);
+    expect(rig.tasks().find((one) => one.serviceName === 'web').isSoleWriter).toBe(true);
+    rig.nodes.failing = '';
+    await pass(70);
+    expect(copiesIn(rig)).toEqual(['shop_files']);
+  });
+
+  test.for(apart)('stay where they are if only %s was emptied, and is promoted', async (emptied) => {
+    const rig = await setUp({}, { versions, given: site({}) });
+    rig.nodes.emptied = emptied;
+    await pass(61);
+    expect(rig.standbys.plan(emptied).names).toEqual([emptied]);
+  });
+
   test('do not lose their copy to a service that no other node may run', async () => {
     const web = { deploy: { resources: {}, placement: { constraints: ['node.id==node2'] } } };
     expect(copiesIn(await setUp({}, { versions, given: site({}, {}, web) }))).toEqual(['shop_data']);
@@ -137,7 +167,10 @@ describe('the volumes of an application', () => {
 
   test('keep these copies usable while the joint one fails', async () => {
     const rig = await upgraded({ volumesMax: 1 });
-    expect(rig.problems()).toMatchObject([{ fix: expect.stringContaining('max_pause') }]);
+    expect(rig.problems()).toMatchObject([
+      { title: 'No joint copy', fix: expect.stringContaining('max_pause') },
+    ]);
+    for (const { timeMs } of statusesIn(rig)) expect(clock.nowMs() - timeMs).toBeLessThan(30_000);
     await rig.cut('node2');
     for (const name of apart) await Promise.all([rig.promote(name), pass(2)]);
     expect(rig.tasks().map((one) => one.nodeId)).toEqual(['node1', 'node1']);

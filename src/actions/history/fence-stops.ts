@@ -11,7 +11,7 @@ export function entryOfFenceStop({ task, timeMs, by }: FenceStop, hostname: stri
   const what =
     by === 'agent'
       ? `was stopped after ${hostname} had no contact with a leader for ${stopAfterMs(task) / 1_000} s`
-      : `was killed while the daemon of ${hostname} was not running`;
+      : `was killed while the daemon of ${hostname} was down or had no leader`;
   const problem = {
     id: `container/${name}/stop-${timeMs}`,
     kind: 'waits-for-leader' satisfies ProblemKind,

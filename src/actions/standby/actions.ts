@@ -30,7 +30,11 @@ export const standbyActions: readonly Action[] = [
     const promotion = standbys.plan(name);
     assert(standby !== null, 'a volume that can be promoted has a copy');
     const warning = await (await import('./promote.ts')).secondWriterWarning(context, promotion);
-    return { standby, nowMs: context.clock.nowMs(), ...(warning !== undefined && { warning }) };
+    return {
+      standby: { ...standby, volumes: promotion.names.toSorted() },
+      nowMs: context.clock.nowMs(),
+      ...(warning !== undefined && { warning }),
+    };
   }),
   managerAction(promoteVolume, (context, { name }, caller) =>
     conduct(context, caller, async (command) =>

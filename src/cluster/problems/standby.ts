@@ -5,13 +5,13 @@ import { advice } from '../../model/problems/fix.ts';
 import { ageMsMax } from '../../model/standby/policy.ts';
 import { ageText } from '../../model/standby/standby.ts';
 import { volumesOf } from '../decide/locations/groups.ts';
-import { copyOf, type Standby, standbysOf } from '../decide/standby/groups.ts';
+import { areCompanions, copyOf, type Standby, standbysOf } from '../decide/standby/groups.ts';
 import { autoFailover } from '../decide/standby/promote.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 
-type Failure = Omit<Finding, 'subject' | 'severity'>;
+type Failure = Omit<Finding, 'subject' | 'severity'> & Partial<Pick<Finding, 'severity'>>;
 
 /** A single machine that never had a copy has no problem: the same file has to work on a laptop. */
 export function* oldStandbyCopies(facts: Facts): Iterable<Finding> {
@@ -23,12 +23,13 @@ export function* oldStandbyCopies(facts: Facts): Iterable<Finding> {
       waitingCopy(facts, standby) ??
       onlyCopy(facts, standby) ??
       olderManager(facts, standby) ??
-      oldCopy(facts, standby);
+      oldCopy(facts, standby) ??
+      separateCopies(facts, standby);
     if (failure !== null)
       yield {
-        ...failure,
         key: 'standby',
         severity: 'critical',
+        ...failure,
         subject: { type: 'volume', name: volume.name },
         projectName: volume.projectName ?? undefined,
       };
@@ -100,6 +101,21 @@ function olderManager({ view }: Facts, { volume, group, isDeclared }: Standby): 
     cause: `${(path ?? volume).name} is not protected: ${gap.message}`,
     detail: gap.until,
     fix: gap.hint,
+  };
+}
+
+/** The volume and its companions have copies, but of different moments. */
+function separateCopies({ view }: Facts, { volume, record: { apart } }: Standby): Failure | null {
+  const other = apart && standbysOf(view).find((one) => areCompanions(view, volume, one.volume));
+  if (apart === undefined || other === undefined) return null;
+  return {
+    kind: 'standby-missing',
+    key: 'joint-standby',
+    severity: 'warning',
+    title: 'No joint copy',
+    cause: `${volume.name} and ${other.volume.name} are copied at different moments, because their joint copy fails`,
+    detail: apart.message,
+    fix: `${apart.hint ?? 'wait for the next attempt'}; or, to keep them apart, give them different \`x-standby\``,
   };
 }
 

@@ -30,6 +30,7 @@ export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<vo
   const { store, clock, nodes, signal } = parts;
   const { volume, group, policy, record } = standby;
   const { id } = volume;
+  const isJoint = standby.joining.length > 0;
   let toNodeId: string | undefined;
   let sizes: Measured['sizes'] = {};
   try {
@@ -59,9 +60,17 @@ export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<vo
       },
     };
     const copy = { ...(await nodes.copy(round, signal)), sizes };
-    await update(parts, id, (now) => afterRound(now, { copy }));
+    await update(parts, id, ({ apart, ...now }) =>
+      afterRound({ ...now, ...(apart && !isJoint && { apart }) }, { copy }),
+    );
   } catch (error) {
     await noteFailure(parts, id, { error, nodeId: toNodeId });
+    // One failure may be chance.
+    if (isJoint && (record.failure ?? record.apart) !== undefined && !signal.aborted)
+      await update(parts, id, (now) => ({
+        ...now,
+        apart: { ...reasonOf(error), timeMs: clock.nowMs() },
+      }));
     throw error;
   }
   const done = standbysOf(store.view()).find((one) => one.volume.id === id);
@@ -80,16 +89,16 @@ export async function noteFailure(
   { error, nodeId }: { readonly error: unknown; readonly nodeId?: string | undefined },
 ): Promise<void> {
   if (parts.signal.aborted) return;
+  const failure = { ...reasonOf(error), ...(nodeId === undefined ? {} : { nodeId }) };
+  await update(parts, id, (now) => afterRound(now, { failure }));
+}
+
+function reasonOf(error: unknown): { readonly message: string; readonly hint?: string } {
   const { message, hint: given } = isAppError(error)
     ? error
     : { message: String(error), hint: undefined };
   const hint = isAppError(error, 'ENGINE_PAUSE_EXCEEDED') ? longerPauseHint : given;
-  const failure = {
-    message: message.slice(0, messageLengthMax),
-    ...(hint === undefined ? {} : { hint }),
-    ...(nodeId === undefined ? {} : { nodeId }),
-  };
-  await update(parts, id, (now) => afterRound(now, { failure }));
+  return { message: message.slice(0, messageLengthMax), ...(hint === undefined ? {} : { hint }) };
 }
 
 /** Removes the files of an obsolete record, and then the record. Nodes that are down are waited for. */

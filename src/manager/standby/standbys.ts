@@ -10,6 +10,7 @@ import {
 } from '../../cluster/decide/standby/earlier-promotion.ts';
 import {
   copyOf,
+  leaversOf,
   type Standby,
   standbyNamed,
   standbysOf,
@@ -185,7 +186,9 @@ function dueJobs(
   view: View,
   { nowMs, leadsSinceMs }: { nowMs: number; leadsSinceMs: number },
 ): DueJob[] {
-  const removals = obsoleteRecords(view).map((id): DueJob => ({
+  const isNeeded = (id: string): boolean => leaversOf(view, id).length > 0;
+  const obsolete = obsoleteRecords(view).filter((id) => !isNeeded(id));
+  const removals = obsolete.map((id): DueJob => ({
     id,
     dueMs: 0,
     nodeId: '',
@@ -208,12 +211,18 @@ function dueJobs(
     const round = { id: volume.id, nodeId: group.nodeId, claim: { operation: 'copy', group } } as const;
     if (!standby.isDeclared || view.tables.node.size < 2)
       // A backup may be older than `x-standby`. If its restore is undone, the key returns.
-      return standby.record.copy === undefined || restoreObstacle(view, group) !== null
+      return standby.record.copy === undefined ||
+        isNeeded(volume.id) ||
+        restoreObstacle(view, group) !== null
         ? []
         : [{ ...round, dueMs: 0, run: (parts) => releaseCopy(parts, standby) }];
     // A round would fail while the second node is still joining.
     if (allOf(view, 'node').every((one) => one.id === group.nodeId || one.status === 'unknown'))
       return [];
+    // The next copy would lack those that have left the group, so each gets one attempt at its own copy first.
+    const isWaiting = (one: Standby): boolean =>
+      !standby.joining.includes(one) && one.record.failure === undefined;
+    if (leaversOf(view, volume.id).some(isWaiting)) return [];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;
@@ -222,7 +231,7 @@ function dueJobs(
       isCurrent && isComplete && copy.isBeforeRestore !== true ? copy.timeMs + policy.everyMs : 0;
     return [{ ...round, dueMs, run: (parts) => makeCopy(parts, standby) }];
   };
-  return [...removals, ...nextCopiesOf(view).flatMap(jobOf)];
+  return [...removals, ...nextCopiesOf(view, nowMs).flatMap(jobOf)];
 }
 
 async function failOver(parts: RoundParts, { volume }: Standby): Promise<void> {

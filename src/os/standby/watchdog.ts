@@ -21,7 +21,7 @@ while sleep 2; do
   kill -KILL $pids
 done`;
 
-/** The group's processes are killed unless this is called again within `ms`, or the file is removed. */
+/** Sets the end of a lease. The group's processes are killed then, unless the file was removed. */
 export function renewLease(
   file: string,
   group: { readonly layout: CgroupLayout; readonly path: string },

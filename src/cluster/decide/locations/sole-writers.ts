@@ -78,7 +78,9 @@ function mark(
   )
     return [];
   const canConfirm = task.nodeId !== null && supports(get(view, 'node', task.nodeId), 'failoverTimes');
-  if (canConfirm && !isLeaseConfirmed(task)) return [];
+  // A task that the node has yet to report as running counts as having started with its present lease.
+  const isStarting = task.desired === 'running' && task.status.desired !== 'running';
+  if (canConfirm && (!isLeaseConfirmed(task) || (isStarting && !isSameLease))) return [];
   return [patch<'task'>(task, isSameLease ? marks : { ...marks, leaseMs })];
 }
 

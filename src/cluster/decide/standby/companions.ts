@@ -9,24 +9,30 @@ import { withoutRuns } from './rounds.ts';
 /** What one round copies. `group` includes the `joining` companions, which keep their own copies until it succeeds. */
 export type NextCopy = Standby & { readonly joining: readonly Standby[] };
 
-/** The rounds of the cluster. While a joint round fails, those that would join it get rounds of their own, too. */
-export function nextCopiesOf(view: View): NextCopy[] {
+/** After a joint round has failed, the next one is tried after so many separate ones. */
+const separateRounds = 5;
+
+/** The rounds of the cluster. While joint rounds fail, each companion gets rounds of its own. */
+export function nextCopiesOf(view: View, nowMs: number): NextCopy[] {
   const rounds: NextCopy[] = [];
   const single: NextCopy[] = [];
   for (const one of standbysOf(view)) {
     const first = rounds.find((other) => canJoin(view, other, one));
-    if (first === undefined) rounds.push({ ...one, joining: [] });
-    else {
-      const group = jointGroup(view, first, one);
-      rounds[rounds.indexOf(first)] = { ...first, group, joining: [...first.joining, one] };
-      if (first.record.failure !== undefined) single.push({ ...one, joining: [] });
+    if (first === undefined) {
+      rounds.push({ ...one, joining: [] });
+      continue;
     }
+    const { apart } = first.record;
+    if (apart !== undefined) single.push({ ...one, joining: [] });
+    if (apart !== undefined && nowMs < apart.timeMs + separateRounds * first.policy.everyMs) continue;
+    const group = jointGroup(view, first, one);
+    rounds[rounds.indexOf(first)] = { ...first, group, joining: [...first.joining, one] };
   }
   return [...rounds, ...single];
 }
 
 function canJoin(view: View, first: Standby, other: Standby): boolean {
-  // These records wait for the user's decision, and that of `other` would end with the joint round.
+  // Joining would drop a loss that the user has not yet accepted.
   if (first.record.emptied || other.record.emptied || other.record.lostWrites) return false;
   if (get(view, 'node', first.group.nodeId)?.status !== 'ready') return false;
   if (!areCompanions(view, first.volume, other.volume)) return false;

@@ -6,7 +6,7 @@ import type { StoreEvent } from '../../../model/transaction.ts';
 import { changesCollection } from '../../state/records.ts';
 import { allOf, type View } from '../../state/view.ts';
 import { servicesOf } from '../locations/groups.ts';
-import { copyOf, declaresStandby, type Standby, standbysOf } from './groups.ts';
+import { copyOf, declaresStandby, leaversOf, type Standby, standbysOf } from './groups.ts';
 
 /** How a node keeps a service with a standby copy from writing beside that copy. */
 export type Fencing = {
@@ -30,8 +30,15 @@ function fencingOf(view: View, standby: Standby): Fencing {
   const { failover, failoverAfterMs } = standby.policy;
   if (hasFixedTimes(view)) return { isFenced: failover === 'auto', leaseMs: null };
   // Nothing can take over without a copy, so a stop would only cost requests.
-  const isFenced = failover === 'auto' && copyOf(view, standby) !== null;
+  const isFenced = failover === 'auto' && hasCopy(view, standby);
   return { isFenced, leaseMs: isFenced ? leaseFor(failoverAfterMs) : null };
+}
+
+function hasCopy(view: View, standby: Standby): boolean {
+  return (
+    copyOf(view, standby) !== null ||
+    standbysOf(view).some((one) => leaversOf(view, one.volume.id).includes(standby))
+  );
 }
 
 /** For how long the node of the volumes must be down before their copy takes over without a command. */

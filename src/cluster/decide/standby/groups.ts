@@ -188,3 +188,17 @@ export function declaresStandby(view: View, projectName: string): boolean {
     )
   );
 }
+
+/** The standbys that have left the group of this record, and whose only copy is still in that record. */
+export function leaversOf(view: View, id: string): Standby[] {
+  const record = recordOf(view, standbyRecords, id)?.value;
+  if (record?.copy === undefined || view.tables.node.size < 2) return [];
+  const { fromNodeId } = record.copy;
+  if (get(view, 'node', fromNodeId)?.status !== 'ready') return [];
+  return standbysOf(view).filter(
+    (one) =>
+      one.record.copy === undefined &&
+      one.group.nodeId === fromNodeId &&
+      originalsOf(view, record).some((volume) => one.group.volumeIds.includes(volume.id)),
+  );
+}

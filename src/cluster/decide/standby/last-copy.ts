@@ -5,7 +5,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { putRecord } from '../../state/records.ts';
 import { get, type View } from '../../state/view.ts';
 import { findVolume } from '../locations/groups.ts';
-import { forgottenPaths, originalsOf, type Standby, standbyNamed } from './groups.ts';
+import { endangeredVolumes, forgottenPaths, originalsOf, type Standby, standbyNamed } from './groups.ts';
 import { orphansOf } from './rounds.ts';
 
 /** What a node has now. `sizes`: of each named volume; 0 if the node lacks it. */
@@ -38,9 +38,12 @@ export function judgeCopy(
   const { stateMs = Infinity, noticedMs = 0 } = get(view, 'node', copy.fromNodeId)?.olderDisk ?? {};
   if (copy.timeMs > stateMs && copy.timeMs < noticedMs) return { emptied: [], toKeep: copy.volumes };
   const orphans = [...orphansOf(view, copy, now.volumes), ...forgottenPaths(view, record)];
+  // The group may have moved away from a companion, whose node has failed since.
+  const stranded = endangeredVolumes(view, record).filter((one) => one.nodeId !== group.nodeId);
+  const names = [...emptied, ...stranded.map((one) => one.name)];
   return {
     emptied: [],
-    toKeep: copy.volumes.filter((one) => orphans.includes(one) || emptied.includes(one.name)),
+    toKeep: copy.volumes.filter((one) => orphans.includes(one) || names.includes(one.name)),
   };
 }
 

@@ -11,7 +11,7 @@ import { hasEnded, isAlive } from '../../state/node-use.ts';
 import { putRecord } from '../../state/records.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
-import { findVolume, servicesOf, volumesOf } from '../locations/groups.ts';
+import { findVolume, groupOf, servicesOf, volumesOf } from '../locations/groups.ts';
 import { handOver, leftCopies, obstacleOn, tasksOfGroup } from '../locations/move.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
 import { stoppedMs } from '../locations/sole-writers.ts';
@@ -23,7 +23,7 @@ export type Promotion = Standby & {
   readonly copy: NonNullable<ReturnType<typeof copyOf>>;
   /** Those of the group's volumes. */
   readonly names: readonly string[];
-  /** Those of `names` that no service ties to the volume that was asked for. */
+  /** Those of `names` that only come along as companions: no service ties them to the volume that was asked for. */
   readonly companions: readonly string[];
   /** The volume's node stops the containers by itself when it loses contact. */
   readonly isFenced: boolean;
@@ -49,12 +49,13 @@ export function planPromotion(view: View, name: string): Promotion {
       hint,
     });
   const tiedIds = tiedGroupOf(view, findVolume(view, name)).volumeIds;
-  const standby = standbyNamed(view, name);
-  if (standby === undefined)
+  const whole = standbyNamed(view, name);
+  if (whole === undefined)
     throw refuse(
       'it has no standby copy',
       `to get one, add ${standbyKey} to the volume: see docs/standby.md`,
     );
+  const standby = withoutSoundCompanions(view, whole, name);
   const copy = copyOf(view, standby);
   const { failure } = standby.record;
   if (copy?.volumes.some((one) => one.name === name) !== true)
@@ -84,6 +85,17 @@ export function planPromotion(view: View, name: string): Promotion {
   };
 }
 
+/** Narrows the promotion of an emptied volume to the emptied ones, so that their companions lose no writes. */
+function withoutSoundCompanions(view: View, standby: Standby, name: string): Standby {
+  const {
+    group,
+    record: { emptied = [] },
+  } = standby;
+  if (!emptied.includes(name) || get(view, 'node', group.nodeId)?.status !== 'ready') return standby;
+  const volumeIds = volumesOf(view, group).flatMap((one) => (emptied.includes(one.name) ? one.id : []));
+  return { ...standby, group: groupOf(view, { nodeId: group.nodeId, volumeIds, serviceIds: [] }) };
+}
+
 function writesUntilMs(view: View, { group }: Standby): number {
   const node = get(view, 'node', group.nodeId);
   if (node?.status !== 'down') return 0;
@@ -98,9 +110,11 @@ function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined 
   );
 }
 
-/** The node may have lost contact just before a task got its first lease. */
+/** A node that runs a task without a lease may have lost contact just before the task got one. */
 function isKnownAsFenced(task: TaskObject): boolean {
-  return task.isSoleWriter === true && (leaseOf(task) === null || task.status.leaseMs !== undefined);
+  const { desired, leaseMs } = task.status;
+  const runsWithoutLease = (desired === 'running' || isAlive(task)) && leaseMs === undefined;
+  return task.isSoleWriter === true && (leaseOf(task) === null || !runsWithoutLease);
 }
 
 /**
