@@ -86,7 +86,7 @@ export async function putSource(isUpdate: boolean, parsed: Parsed, context: CliC
       body.previews &&
       !body.previewDomain &&
       `Previews have no routes until they get a domain: flotilla git update ${project} --preview-domain DOMAIN`,
-    run !== null && queuedText(project),
+    run !== null && queuedText(project, run),
     publicKey && `Add the key to the repository, then deploy it: flotilla git sync ${project}`,
     noRunBecause &&
       `No run was started, because ${noRunBecause}. To deploy now: flotilla git sync ${project}`,
@@ -94,8 +94,8 @@ export async function putSource(isUpdate: boolean, parsed: Parsed, context: CliC
   await context.out.write(lines.flatMap((line) => (line ? [`${line}\n`] : [])).join(''));
 }
 
-export function queuedText(project: string): string {
-  return `A run has been queued. To follow it: flotilla git logs --follow ${project}`;
+export function queuedText(project: string, run: number): string {
+  return `Run ${run} has been queued. To follow it: flotilla git logs --follow ${project}`;
 }
 
 async function settingsOf(

@@ -206,7 +206,7 @@ async function pause({ args: [project = ''] }: Parsed, context: CliContext): Pro
 async function resume({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   const { run } = await (await context.daemon()).call(resumeGitSource, { project });
   await context.out.write(
-    `${run === null ? `${project} is not paused any more` : queuedText(project)}\n`,
+    `${run === null ? `${project} is not paused any more` : queuedText(project, run)}\n`,
   );
 }
 
