@@ -27,6 +27,7 @@ import { copyImages } from './copy-images.ts';
 import { joinSteps, takeStep } from '../data-steps/steps.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { arrivalObstacle } from '../data-steps/arrival.ts';
+import { refuseLeftFiles } from '../project-files/left-behind.ts';
 
 /** `volume move`: nothing is copied unless all of it can move. */
 export async function moveNamed(command: Command, name: string, reference: string): Promise<void> {
@@ -135,6 +136,7 @@ async function moveLocked(command: Command, planned: DataMove): Promise<void> {
     .map(dataText)
     .join(', ')
     .replace(/^./, (first) => first.toUpperCase());
+  await refuseLeftFiles(context, planned, signal);
   let volumes: readonly Volume[] = [];
   await holding(
     command,

@@ -119,7 +119,7 @@ export async function move(story: Story): Promise<void> {
   if (
     !outcome.isOk &&
     uncopiedMounts(story).some((one) =>
-      outcome.output.includes(`/${basename(one.source === '.' ? one.path : one.source)},`),
+      outcome.output.includes(`/${basename(one.source === '.' ? one.path : one.source)} `),
     )
   ) {
     await story.refuse(async () => outcome);

@@ -35,3 +35,11 @@ test.for([20004, 20007])(
     expectToPass(1, `--seed=${seed}`, '--only=shell', '--steps=edit,move,rollback,edit');
   },
 );
+
+test(
+  "a move after a shell's server has grown leaves no read-only files behind",
+  { timeout: 600_000 },
+  () => {
+    expectToPass(1, '--seed=20007', '--only=shell', '--steps=password,move');
+  },
+);

@@ -23,7 +23,7 @@ import { endOf } from '../task-history.ts';
 import { isPaused } from '../update.ts';
 import { dataOfGroup, groupOf, hasCopies, servicesOf, slotOf, volumesOf } from './groups.ts';
 import { withLeftPaths } from './left-paths.ts';
-import { boundPaths, isOverlapping, isProjectPath } from './mounts.ts';
+import { boundPaths, isOverlapping } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { locationsOf, recordOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
@@ -35,8 +35,6 @@ import { shellWord } from '../../../base/shell-word.ts';
 import { isSystemPath } from '../../../model/data/system-paths.ts';
 import type { Feature } from '../../../model/node-features.ts';
 import { nodeGap } from '../../../model/node-version.ts';
-import { isInData } from './placed-files.ts';
-import { unlistedPaths } from '../../lower/project-files.ts';
 
 /**
  * The move of a group to a node; without one, to the least busy node that can run its services.
@@ -54,7 +52,7 @@ export function planMove(view: View, group: DataGroup, to: NodeObject | null): D
   if (own !== null) throw refuse(own);
   const reasons: string[] = [];
   for (const node of to === null ? othersByLoad(view, group) : [to]) {
-    const obstacle = filesObstacle(view, group, node) ?? obstacleOn(view, group, node);
+    const obstacle = obstacleOn(view, group, node);
     if (obstacle === null) return { group, data, toNodeId: node.id };
     if (to !== null) throw refuse(obstacle, ` to ${node.hostname}`);
     reasons.push(`${node.hostname}: ${obstacle.reason}`);
@@ -162,27 +160,6 @@ function serviceObstacle(
       reason: `${name} also needs ${path.source} on ${from.hostname}, which does not move with it`,
       hint: 'see "Bind mounts" in docs/data.md',
     };
-  return null;
-}
-
-/** Finds a path of the project that a service reads in place, and that neither moves nor is in the revision. */
-function filesObstacle(view: View, group: DataGroup, to: NodeObject): Obstacle | null {
-  for (const service of servicesOf(view, group)) {
-    const { projectName } = service;
-    if (get(view, 'project', projectName)?.nodeId === to.id) continue;
-    const staying = boundPaths(service).find(
-      ({ source: path, isWritable }) =>
-        !isWritable &&
-        unlistedPaths(service).includes(path) &&
-        isProjectPath(view, projectName, path) &&
-        !isInData(view, { projectName, path }),
-    );
-    if (staying !== undefined)
-      return {
-        reason: `${labelOf(view, service)} reads ${staying.source}, of which its revision has no copy`,
-        hint: 'deploy it again with files in that path: see "Moves" in docs/project-files.md',
-      };
-  }
   return null;
 }
 
