@@ -55,7 +55,11 @@ export async function night(lab: Lab): Promise<void> {
   lab.heal();
   await untilStatus(third, second, 'Ready');
   const { stdout } = await third.run(['status', 'ledger', '--since', '10m']);
-  assert.match(stdout, /ledger-postgres-1 was stopped after \S+ had no contact with a leader for 30 s/);
+  assert.equal(
+    stdout.match(/-1 was stopped after \S+ had no contact with a leader for 30 s/g)?.length,
+    2,
+    stdout,
+  );
 }
 
 /** Loses the node with the databases, and judges how long writes fail, and what is lost. */

@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { patch } from '../../src/cluster/decide/draft.ts';
+import { protectionOf } from '../../src/cluster/decide/locations/protection.ts';
 import { standbyStatuses } from '../../src/cluster/decide/standby/status.ts';
 import { recordsOf } from '../../src/cluster/state/records.ts';
 import { leaseOf } from '../../src/model/standby/lease.ts';
 import { standbyRecords } from '../../src/model/standby/standby.ts';
+import { problemsOf } from '../cluster/problems-rig.ts';
 import { deployment, service } from '../cluster/world.ts';
 import { clock, pass, resetBetweenTests, setUp, shop } from './standby-rig.ts';
 
@@ -76,11 +78,25 @@ describe('the time of a failover', () => {
   });
 
   test('stops no container before the first copy', async () => {
-    const { tasks, nodes } = await setUp(after('1m'), { versions, failing: 'node1 node3' });
+    const { tasks, nodes, store } = await setUp(after('1m'), { versions, failing: 'node1 node3' });
     expect(tasks()).toMatchObject([{ isSoleWriter: false }]);
+    expect(protectionOf(store.view(), 'shop').risks).toMatchObject([
+      { cause: 'db waits for shop_data' },
+    ]);
     nodes.failing = '';
     await pass(61);
     expect(tasks()).toMatchObject([{ isSoleWriter: true }]);
+    expect(protectionOf(store.view(), 'shop').risks).toEqual([]);
+  });
+
+  test('is announced by the problem of the lost node', async () => {
+    const rig = await setUp(after('1m'), { versions });
+    await confirm(rig);
+    await rig.cut('node2');
+    const problems = problemsOf({ view: rig.store.view(), nowMs: clock.nowMs() });
+    expect(problems.find((one) => one.kind === 'node-down').fix).toMatch(
+      /^its standby copies take over by themselves/,
+    );
   });
 });
 

@@ -53,7 +53,9 @@ export class Recorder {
     await this.#attempt('checkpoint', () => this.#database.checkpoint());
   }
 
-  add(entries: readonly tables.Entry[]): Promise<void> {
+  async add(entries: readonly tables.Entry[]): Promise<void> {
+    // An attempt that is under way writes other entries.
+    while (this.#running.has('problems')) await this.#running.get('problems');
     return this.#attempt('problems', () => this.#use((sql) => tables.addEntries(sql, entries)));
   }
 

@@ -5,6 +5,8 @@ import { advice } from '../../model/problems/fix.ts';
 import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import { lossAdvice, removalHint, returnedNode } from '../decide/nodes.ts';
+import { standbysOf } from '../decide/standby/groups.ts';
+import { autoFailover } from '../decide/standby/promote.ts';
 import { allOf } from '../state/view.ts';
 import { namesKeptOn } from './dns-records.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
@@ -54,7 +56,16 @@ function absenceAdvice(facts: Facts, node: NodeObject): Finding['fix'] {
   const { view } = facts;
   if (node.isAwaited !== true && returnedNode(view, node) !== null)
     return `a machine with its name has joined as a new node; ${removalHint(view, node)}`;
-  return advice`${deadRecordsAdvice(facts, node)}check that it is up, ${contactCheck}; ${lossAdvice(view, node)}`;
+  const first = takeoverNote(facts, node) + deadRecordsAdvice(facts, node);
+  return advice`${first}check that it is up, ${contactCheck}; ${lossAdvice(view, node)}`;
+}
+
+/** Says so if nobody has to promote the standby copies of a lost node. */
+function takeoverNote({ view }: Facts, { id }: NodeObject): string {
+  const own = standbysOf(view).filter((one) => one.group.nodeId === id);
+  const isAutomatic =
+    own.length > 0 && own.every((one) => 'dueMs' in (autoFailover(view, one, 0) ?? {}));
+  return isAutomatic ? 'its standby copies take over by themselves unless it returns; ' : '';
 }
 
 /** Says so if the managers that are left are only just a majority. With etcd, one of them is enough. */

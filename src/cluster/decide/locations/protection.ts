@@ -17,7 +17,7 @@ import { isLeaving } from '../facts.ts';
 import { nodeBindingOf } from '../node-bindings.ts';
 import { unmetConstraint } from '../schedule/filters.ts';
 import { otherNodeFor } from '../schedule/schedule.ts';
-import { standbysOf } from '../standby/groups.ts';
+import { copyOf, standbysOf } from '../standby/groups.ts';
 import { boundPaths, isOverlapping } from './mounts.ts';
 import { currentData } from './node-data.ts';
 import { locationsOf } from './record.ts';
@@ -120,6 +120,10 @@ function risksOn(
           remedy: `let a second node meet its constraints${forData}`,
           isLasting: true,
         },
+      ];
+    if (ties.length === 0 && standby !== undefined && copyOf(view, standby) === null)
+      return [
+        { cause: `${name} waits for ${standby.volume.name}`, remedy: 'wait for its first standby copy' },
       ];
     if (ties.length === 0 && standby?.policy.failover === 'manual')
       return [
