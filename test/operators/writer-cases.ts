@@ -127,9 +127,12 @@ export const writerCases = wikiCases({
     await world.pass(60_000);
     assert.notEqual(holder(), other);
     await run('status', new RegExp(`pgdata on ${other.name} has these writes`));
+    await run(`volume move ./pgdata ${other.name}`);
+    await world.pass(15_000);
+    assert.doesNotMatch(await run('status', /has taken over/), /pgdata on \S+ has these writes/);
     await run('volume accept-loss ./pgdata');
     await world.pass(15_000);
-    assert.doesNotMatch(await run('status', /./), /has these writes/);
+    assert.doesNotMatch(await run('status', /./), /has taken over/);
   },
   'a promotion waits for the lease of a writer whose daemon has died': async ({
     operator,

@@ -1,10 +1,13 @@
+import { keptPathRecords } from '../../model/backups/records.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import { acceptLostWrites, removeLostWrites } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import type { WithheldTask } from '../../model/problems/node-report.ts';
 import { lostWritesText } from '../../model/standby/standby.ts';
+import { pathVolumesNamed } from '../decide/locations/path-volumes.ts';
 import { volumeNamed } from '../decide/node-bindings.ts';
 import { standbysOf } from '../decide/standby/groups.ts';
+import { recordsOf } from '../state/records.ts';
 import { allOf, get } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { reportsOf } from './nodes.ts';
@@ -59,15 +62,26 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
     const { lostWrites } = record;
     const from = get(view, 'node', lostWrites?.nodeId ?? '')?.hostname;
     if (lostWrites === undefined || from === undefined) continue;
+    const { paths, nodeId, lostMs } = lostWrites;
     const acceptance = acceptLostWrites(volume.name);
-    for (const path of lostWrites.paths)
+    // Data that returns to the node sets the files with these writes aside.
+    const kept = recordsOf(view, keptPathRecords)
+      .filter(({ value, createdMs }) => value.nodeId === nodeId && createdMs > lostMs)
+      .sort((a, b) => a.createdMs - b.createdMs);
+    for (const path of paths) {
+      const place = kept.find(({ value }) => value.path === path)?.value.name ?? path;
+      const isLive = place === path && pathVolumesNamed(view, path).some((one) => one.nodeId === nodeId);
+      const where = isLive
+        ? `${path} on ${from} has the present data again`
+        : `${place} on ${from} has these writes`;
       yield {
         ...aboutFailover(path, from, lostWrites),
-        key: `${path} ${lostWrites.lostMs}`,
+        key: `${path} ${lostMs}`,
         projectName: volume.projectName ?? undefined,
-        sinceMs: lostWrites.lostMs,
-        fix: advice`${path} on ${from} has these writes; once you no longer need them: \`${acceptance}\``,
+        sinceMs: lostMs,
+        fix: advice`${where}; to end this report: \`${acceptance}\``,
       };
+    }
   }
 }
 

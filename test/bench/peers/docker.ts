@@ -138,8 +138,10 @@ export async function installPeers(): Promise<Omit<Peers, 'name' | 'share'>> {
   const dir =
     process.env['PEERS_DIR'] ?? join(process.env['HOME'] ?? '/root', '.cache', 'flotilla-peers');
   const env = { ...process.env, PEERS_DIR: dir };
-  if (!existsSync(join(dir, 'sid', 'usr')))
-    await timed([join(scripts, 'setup')], { env: { PEERS_DIR: dir } });
+  // The script ends at once if its work is done. Other test files may be running it.
+  await timed(['flock', '/run/lock/flotilla-peers', join(scripts, 'setup')], {
+    env: { PEERS_DIR: dir },
+  });
   return { dir, enterArgv: [join(scripts, 'enter')], env };
 }
 

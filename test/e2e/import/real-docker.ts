@@ -16,7 +16,8 @@ export function useRealDocker(take: (site: Site) => void, flags: readonly string
     lab = await openLab({ nodes: 1, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
     const [machine] = lab.machines;
     take({ lab, machine, docker: await installDocker(machine, flags) });
-  }, 120_000);
+    // The first run installs Docker.
+  }, 900_000);
   afterAll(() => lab?.close(), 60_000);
 }
 
