@@ -6,7 +6,7 @@ import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { DataRecord } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
-import type { TaskObject } from '../../../model/task-object.ts';
+import type { TaskImage, TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { volumeIdOf } from '../../lower/templates.ts';
 import { perNodes } from '../../state/per-nodes.ts';
@@ -148,8 +148,8 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
   const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
   if (nodeId === null) return [];
   const { spec, refs } = asVersionOf(service, task);
-  if (!mayWriteNodeData(service, { spec, refs }) && !hasAnonymousVolumes(spec, task.status.image))
-    return [];
+  const hasAnonymous = hasAnonymousVolumes(spec, knownImageOf(view, task));
+  if (!mayWriteNodeData(service, { spec, refs }) && !hasAnonymous) return [];
   const isOneOff = service.run !== undefined;
   const copies = Object.values(refs.volumes)
     .filter((id) => service.places !== undefined || isCopy(id, spec, task.slot))
@@ -172,10 +172,21 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
       .filter((id) => isLocalVolume(get(view, 'volume', id) ?? { options: {}, labels: {} }))
       .map((source) => ({ kind: 'volume' as const, source, target: '' })),
   ];
-  if (!isOneOff && hasAnonymousVolumes(spec, task.status.image) && !hasLeftNothing(task))
+  if (!isOneOff && hasAnonymous && !hasLeftNothing(task))
     written.push({ kind: 'anonymous', source: service.id, target: '' });
   const owner = { projectName, serviceName: ownerName(service), slot: isOneOff ? 0 : task.slot };
   return written.map((one) => ({ ...one, ...owner, taskId, sinceMs, nodeId }));
+}
+
+/** The image of a task. If its node was lost before it reported that, a replica of the same version tells. */
+function knownImageOf(
+  view: View,
+  { status, nodeId, serviceId, specHash }: TaskObject,
+): TaskImage | undefined {
+  if (status.image !== undefined || get(view, 'node', nodeId ?? '')?.status !== 'down')
+    return status.image;
+  return tasksOfService(view, serviceId).find((one) => one.specHash === specHash && one.status.image)
+    ?.status.image;
 }
 
 /** A container of `compose run` has the data of the service that it was copied from. */
