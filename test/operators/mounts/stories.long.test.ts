@@ -24,6 +24,7 @@ test.for([
   [10014, 'a shell without Git updates a file that has moved'],
   [10063, 'the own directory is writable without root'],
   [10139, 'after `down`, a checkout finds the data that the editor has begun'],
+  [10381, 'a changed file above the compose file is other code, also in another checkout'],
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });

@@ -1,4 +1,4 @@
-import { isWithin } from '../../../base/absolute-path.ts';
+import { isWithin, relativePath } from '../../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
 import { filledPathOf, fillKey, isSeedKey, partKey } from '../../../model/data/file-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
@@ -117,16 +117,22 @@ function dotenvLines({ files, workingDir }: RevisionSource, without: readonly st
 
 /** The files that the compose files refer to or mount, by a name that is the same in each checkout. */
 function otherFilesOf({ files, packed, workingDir }: RevisionSource): Map<string, string | null> {
-  const nameOf = (path: string): string =>
-    isWithin(workingDir, path) ? `.${path.slice(workingDir.length)}` : path;
+  // A file above the compose file may be in the checkout, or in a fixed place, so it gets both names.
+  const namesOf = (path: string): string[] => [
+    relativePath(workingDir, path),
+    ...(isWithin(workingDir, path) ? [] : [path]),
+  ];
   const read = Object.entries(files).filter(
-    ([path]) => path !== overridePath && nameOf(path) !== './.env',
+    ([path]) => path !== overridePath && path !== `${workingDir}/.env`,
   );
+  const mounted = Object.entries(packed).filter(([key]) => !isSeedKey(key));
   return new Map([
-    ...read.map(([path, content]) => [`file ${nameOf(path)}`, content] as const),
-    ...Object.entries(packed)
-      .filter(([key]) => !isSeedKey(key))
-      .map(([key, digest]) => [`mount ${nameOf(filledPathOf(key) ?? key)}`, digest] as const),
+    ...read.flatMap(([path, content]) =>
+      namesOf(path).map((name) => [`file ${name}`, content] as const),
+    ),
+    ...mounted.flatMap(([key, digest]) =>
+      namesOf(filledPathOf(key) ?? key).map((name) => [`mount ${name}`, digest] as const),
+    ),
   ]);
 }
 
