@@ -100,10 +100,11 @@ describe('the time of a failover', () => {
   });
 });
 
+const mounting = (source: string, more = {}) =>
+  service({ network_mode: 'none', volumes: [{ type: 'volume', source, target: '/d' }], ...more });
+
 /** Two services with a volume each. */
 function site(data: object, files = data, web = {}) {
-  const mounting = (source: string, more = {}) =>
-    service({ network_mode: 'none', volumes: [{ type: 'volume', source, target: '/d' }], ...more });
   const volumes = { data: { 'x-standby': data }, files: { 'x-standby': files } };
   return deployment({ db: mounting('data'), web: mounting('files', web) }, { project: { volumes } });
 }
@@ -116,7 +117,7 @@ const copiesIn = ({ store }) =>
 const [joint, apart] = [['shop_data,shop_files'], ['shop_data', 'shop_files']];
 
 describe('the volumes of an application', () => {
-  test('are copied at one moment and promoted by one command, and a command for the other one does nothing', async () => {
+  test('are copied at one moment and promoted by one command, after which a second one does nothing', async () => {
     const rig = await setUp({}, { versions, given: site({}) });
     expect([copiesIn(rig), rig.nodes.calls]).toEqual([joint, ['copy node2 node1']]);
     await rig.cut('node2');
@@ -158,6 +159,23 @@ describe('the volumes of an application', () => {
     rig.nodes.emptied = emptied;
     await pass(61);
     expect(rig.standbys.plan(emptied).names).toEqual([emptied]);
+    const interrupted = rig.standbys.promoting(emptied, async (_, save) => {
+      await rig.cut('node2');
+      return save({ left: [], holdId: null, isAuto: false });
+    });
+    await expect(interrupted).rejects.toMatchObject({ code: 'CLUSTER_PROMOTION_REFUSED' });
+  });
+
+  test('go on being copied when two groups swap members', async () => {
+    const four = (every: Record<string, string>) => {
+      const each = (make) => Object.fromEntries(Object.keys(every).map((key) => [key, make(key)]));
+      const volumes = each((key) => ({ 'x-standby': { every: every[key] } }));
+      return deployment(each(mounting), { project: { volumes } });
+    };
+    const rig = await setUp({}, { versions, given: four({ a: '10s', b: '20s', c: '10s', d: '20s' }) });
+    await rig.up(four({ a: '10s', b: '20s', c: '20s', d: '10s' }));
+    await pass(45);
+    expect(copiesIn(rig)).toEqual(['shop_a,shop_d', 'shop_b,shop_c']);
   });
 
   test('do not lose their copy to a service that no other node may run', async () => {

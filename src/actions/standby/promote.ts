@@ -31,6 +31,8 @@ import { storedNameOf } from '../../engine/volume/stored-name.ts';
 
 type Promotion = ReturnType<Standbys['plan']>;
 type Promoting = Command & {
+  /** The volume that was asked for. */
+  readonly name: string;
   readonly promotion: Promotion;
   readonly store: Store;
   readonly isAuto: boolean;
@@ -58,7 +60,7 @@ export async function promote(
       text: 'Already promoted',
     });
   const { revision, tasks } = await standbys.promoting(name, async (promotion, store) => {
-    const promoting = { ...command, promotion, store, isAuto };
+    const promoting = { ...command, name, promotion, store, isAuto };
     const { group, copy } = promotion;
     const message = await secondWriterWarning(context, promotion);
     if (message !== undefined) command.report({ kind: 'warning', code: 'CLUSTER_NODE_DOWN', message });
@@ -113,8 +115,7 @@ function stopNotConfirmed(name: string): AppError {
 }
 
 /** Any service may mount a promoted volume at once, so the former writers must have stopped before. */
-async function awaitFence({ context, promotion, signal, report }: Promoting): Promise<void> {
-  const { name } = promotion.volume;
+async function awaitFence({ context, name, promotion, signal, report }: Promoting): Promise<void> {
   const standbys = await context.schedules.standbys();
   const leftMs = (): number => standbys.plan(name).writesUntilMs - context.clock.nowMs();
   if (leftMs() <= 0) return;

@@ -50,12 +50,13 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
     if (lostMs === undefined || desired !== 'present' || from === undefined) continue;
     const period = { copiedMs: Number(labels[copyLabels.copiedMs]), lostMs: Number(lostMs) };
     const removal = removeLostWrites(name);
+    const where = `volume ${name} on ${from} has these writes (docs/standby.md shows how to read them)`;
     yield {
       ...aboutFailover(original, from, period),
       key: name,
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
-      fix: advice`volume ${name} on ${from} has these writes (docs/standby.md shows how to read them); once you no longer need them: \`${removal}\``,
+      fix: advice`${where}; once you no longer need them: \`${removal}\``,
     };
   }
   for (const { volume, record } of standbysOf(view)) {

@@ -23,7 +23,8 @@ export type RoundParts = ScheduleParts & { readonly nodes: StandbyNodes; readonl
 
 const messageLengthMax = 1_000;
 const longerPauseHint =
-  'raise `max_pause` in `x-standby`, and deploy again; for a large database, see "What a copy costs" in docs/standby.md';
+  'raise `max_pause` in `x-standby`, and deploy again; ' +
+  'for a large database, see "What a copy costs" in docs/standby.md';
 
 /** Makes a copy. The former one is only removed when the store names the new one. Errors: why there is none. */
 export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<void> {
@@ -65,8 +66,10 @@ export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<vo
     );
   } catch (error) {
     await noteFailure(parts, id, { error, nodeId: toNodeId });
-    // One failure may be chance.
-    if (isJoint && (record.failure ?? record.apart) !== undefined && !signal.aborted)
+    // Any other single failure may be chance.
+    const isLasting =
+      isAppError(error, 'ENGINE_PAUSE_EXCEEDED') || (record.failure ?? record.apart) !== undefined;
+    if (isJoint && isLasting && !signal.aborted)
       await update(parts, id, (now) => ({
         ...now,
         apart: { ...reasonOf(error), timeMs: clock.nowMs() },

@@ -254,13 +254,15 @@ function storePromotion(
     const isHeld = !isAuto && allHolds(view).some((one) => one.id === holdId && one.isStopping);
     if (
       group.nodeId !== planned.group.nodeId ||
+      // Only the planned volumes were installed.
+      promotion.names.some((one) => !planned.names.includes(one)) ||
       copy.generation !== planned.copy.generation ||
       promotion.writesUntilMs > clock.nowMs() ||
       (isUp && !isHeld)
     )
       throw new AppError({
         code: 'CLUSTER_PROMOTION_REFUSED',
-        message: `volume ${name} was not promoted: its node has returned, or the volume has moved`,
+        message: `volume ${name} was not promoted: its node has returned or was lost, or the volume has moved`,
         hint: `flotilla volume inspect ${name}`,
       });
     const installed = { promotion, left, isAuto, nowMs: clock.nowMs() };

@@ -11,6 +11,14 @@ import { copyLabels } from '../../../src/model/data/data-hold.ts';
 import type { Change } from '../../../src/model/transaction.ts';
 import { callAs, deployerOf, root } from './users.ts';
 
+// The disks of a scene can't exchange directories, so a moved volume is only created.
+vi.mock('../../../src/engine/volume/places/install.ts', async (real) => ({
+  ...(await real()),
+  installReceived: async ({ volumes }, incoming) => {
+    await (await volumes.transfers()).makeVolume(incoming, incoming.labels);
+    return null;
+  },
+}));
 vi.setConfig({ testTimeout: 120_000 });
 
 async function company(...roles: 'worker'[]) {

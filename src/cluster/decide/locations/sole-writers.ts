@@ -78,7 +78,7 @@ function mark(
   )
     return [];
   const canConfirm = task.nodeId !== null && supports(get(view, 'node', task.nodeId), 'failoverTimes');
-  // A task that the node has yet to report as running counts as having started with its present lease.
+  // A starting task keeps its lease, because `isKnownAsFenced` assumes that it has started with that one.
   const isStarting = task.desired === 'running' && task.status.desired !== 'running';
   if (canConfirm && (!isLeaseConfirmed(task) || (isStarting && !isSameLease))) return [];
   return [patch<'task'>(task, isSameLease ? marks : { ...marks, leaseMs })];

@@ -3,13 +3,13 @@ import { nodesLacking } from '../../../model/node-version.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { groupOf } from '../locations/groups.ts';
 import { evidentObstacleOn, lastingObstacle, othersByLoad } from '../locations/move.ts';
-import { areCompanions, type Standby, standbysOf } from './groups.ts';
+import { areCompanions, leaversOf, type Standby, standbysOf } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
 /** What one round copies. `group` includes the `joining` companions, which keep their own copies until it succeeds. */
 export type NextCopy = Standby & { readonly joining: readonly Standby[] };
 
-/** After a joint round has failed, the next one is tried after so many separate ones. */
+/** A failed joint round is tried again after this many intervals. */
 const separateRounds = 5;
 
 /** The rounds of the cluster. While joint rounds fail, each companion gets rounds of its own. */
@@ -36,6 +36,10 @@ function canJoin(view: View, first: Standby, other: Standby): boolean {
   if (first.record.emptied || other.record.emptied || other.record.lostWrites) return false;
   if (get(view, 'node', first.group.nodeId)?.status !== 'ready') return false;
   if (!areCompanions(view, first.volume, other.volume)) return false;
+  // Another group waits for this volume's first copy, and `first` may be waiting for that group.
+  const isAwaited = ({ volume }: Standby): boolean =>
+    volume.id !== first.volume.id && leaversOf(view, volume.id).includes(other);
+  if (standbysOf(view).some(isAwaited)) return false;
   const group = withoutRuns(view, jointGroup(view, first, other));
   return (
     nodesLacking(allOf(view, 'node'), 'jointCopies').length === 0 &&

@@ -58,7 +58,7 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
       reasons.length === 0
         ? 'there is no other node'
         : `no other node can take over (${reasons.join('; ')})`,
-    hint: 'the copy needs a second node that is up, is active, and meets the constraints of the services: start or add one',
+    hint: "the copy needs a second node that is active, and meets the services' constraints: start or add one",
   });
 }
 
