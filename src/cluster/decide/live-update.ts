@@ -72,7 +72,7 @@ function textOf(
     ([key]) =>
       isPartKey(key) && (filledPathOf(pathOfPart(key)) === null || listed.has(mountedPathOf(key))),
   );
-  const contents = reloadSignal(now) === null ? [secrets, configs, files] : files;
+  const contents = reloadSignal(now) === null ? [secrets, configs] : [];
   return stableText([
     Object.fromEntries(fields),
     deploy?.placement ?? {},
@@ -80,6 +80,7 @@ function textOf(
     deploy?.mode ?? null,
     networks,
     volumes,
+    Object.fromEntries(files),
     ...contents,
   ]);
 }

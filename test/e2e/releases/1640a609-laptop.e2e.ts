@@ -79,3 +79,19 @@ test('without Git, the running revision gets all its files, and an earlier one s
     expect(await ann.ok(line), line).toMatch(lacking);
   await ann.ok('compose down -t 0');
 }, 600_000);
+
+test('the same files replace no container', async () => {
+  const volumes = ['./pages:/pages', './app.conf:/app.conf'];
+  const app = { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL', volumes };
+  const file = JSON.stringify({ name: 'same', services: { app } });
+  const files = { 'compose.yaml': file, 'pages/given': 'given', 'app.conf': 'conf' };
+  const ann = laptopOf(world, 'ann', files, { seenAt: world.project({ empty: '' }) });
+  const container = async () => (await world.ok(['compose', '-p', 'same', 'ps', '-q'])).stdout;
+  rmSync(join(ann.dir, '.git'), { recursive: true });
+  await ann.ok('compose up -d', builtRelease('1640a609'));
+  await world.ok(['exec', 'same-app-1', 'sh', '-c', 'touch /pages/written; echo changed >>/app.conf']);
+  const before = await container();
+  await ann.ok('compose up -d');
+  expect(await container()).toBe(before);
+  await ann.ok('compose down -t 0');
+}, 600_000);
