@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createVolumes } from '../../src/agent/create-volumes.ts';
 import { copyLabels } from '../../src/model/data/data-hold.ts';
 
-test.for([
+test.for<[string, Record<string, string>, object[]]>([
   ['a promotion', { [copyLabels.createdMs]: '1' }, []],
   [
     'a removal',
