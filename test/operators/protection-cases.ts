@@ -337,7 +337,7 @@ export const protectionCases = wikiCases({
     await world.pass(5_000);
     await run('status wiki', /No problems/);
   },
-  'a cache that defeats a failover is named': async ({ up, run }) => {
+  'a cache that defeats a failover is named': async ({ world, up, run }) => {
     const volumes = { db: { 'x-standby': { failover: 'auto' } } };
     await run('node update --availability pause n3');
     await up({ db: onWorker, cache: { ...onWorker, volumes: ['/c'] } }, volumes, {
@@ -345,6 +345,8 @@ export const protectionCases = wikiCases({
     });
     await run('node update --availability active n3');
     assert.doesNotMatch(await up({ db: onWorker }, volumes), /not enough/);
+    await run('status wiki', /wait for its first standby copy/);
+    await world.pass(20_000);
     await run('status wiki', /do without: none/);
   },
 });
