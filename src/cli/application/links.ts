@@ -1,0 +1,69 @@
+import { dirname, join } from 'node:path';
+import { AppError } from '../../base/app-error.ts';
+import { isRecord, textIn } from '../../base/record.ts';
+import { sha256Hex } from '../../base/sha256.ts';
+import { namesIn } from '../../os/compose-host.ts';
+import { makeDirSync, removeTreeSync, replaceFileSync } from '../../os/sync-files.ts';
+import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
+import type { CliContext } from '../context.ts';
+import { dockerConfigPath, readJson } from '../docker-config.ts';
+import { defaultContext, findContext } from '../remote/contexts.ts';
+
+type Place = Pick<CliContext, 'env' | 'cwd'>;
+
+/** Ties a checkout to its server and its application. It is stored beside the user's contexts. */
+export type Link = {
+  readonly directory: string;
+  /** The name of a context, or an address. null: none was chosen yet. */
+  readonly server: string | null;
+  /** null: the checkout has not been deployed yet. */
+  readonly application: string | null;
+};
+
+/** Finds the link of a directory or a parent. A repository or a compose file on the way begins another checkout. */
+export function findLink({ env, cwd }: Place): Link | null {
+  for (const directory of foldersUpwards(cwd)) {
+    const stored = readJson(pathOf(env, directory));
+    if (isRecord(stored) && textIn(stored, 'directory') === directory) {
+      const [server, application] = [textIn(stored, 'server'), textIn(stored, 'application')];
+      return { directory, server: server || null, application: application || null };
+    }
+    const names = namesIn(directory);
+    if (names.has('.git') || chooseFiles(directory, names) !== undefined) break;
+  }
+  return null;
+}
+
+export function storeLink(env: Place['env'], link: Link): void {
+  const path = pathOf(env, link.directory);
+  makeDirSync(dirname(path));
+  replaceFileSync(path, `${JSON.stringify(link)}\n`);
+}
+
+export function removeLink(env: Place['env'], { directory }: Link): void {
+  removeTreeSync(pathOf(env, directory));
+}
+
+/** Whether an option or a variable names the machine. They beat a link and `context use`. */
+export function isMachineGiven(env: Place['env']): boolean {
+  return Boolean(env['FLOTILLA_SOCKET'] || env['DOCKER_CONTEXT'] || env['DOCKER_HOST']);
+}
+
+/** Sends the command's later calls to the server of the checkout, if it has one. Errors: CLI_CONTEXT. */
+export function followLink(context: Place): void {
+  const link = isMachineGiven(context.env) ? null : findLink(context);
+  if (link?.server == null) return;
+  const isAddress = link.server.includes('://');
+  if (!isAddress && link.server !== defaultContext && findContext(context.env, link.server) === null)
+    throw new AppError({
+      code: 'CLI_CONTEXT',
+      message: `${link.directory} is linked to the context "${link.server}", which does not exist`,
+      hint: 'flotilla context link CONTEXT, or flotilla context unlink',
+    });
+  // NOTE: this is the environment of the process, which `--context` changes in the same way.
+  Object.assign(context.env, { [isAddress ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server });
+}
+
+function pathOf(env: Place['env'], directory: string): string {
+  return join(dirname(dockerConfigPath(env)), 'flotilla/links', `${sha256Hex(directory)}.json`);
+}
