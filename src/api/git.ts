@@ -15,6 +15,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
+import { appOptions } from '../model/app-options.ts';
 import { gitRun } from '../model/git.ts';
 import { previewsMax } from '../model/git-previews.ts';
 import { registryLogin } from './image-transfers.ts';
@@ -71,6 +72,7 @@ export const gitSettings = named(
     variables: optional(variables),
     secrets: optional(variables),
     logins: optional(listOf(registryLogin)),
+    options: optional(appOptions),
   }),
 );
 
@@ -94,6 +96,7 @@ const gitSource = named(
     buildConstraints: optional(listOf(text)),
     previews: optional(listOf(text)),
     previewDomain: optional(text),
+    options: optional(appOptions),
     publicKey: optional(text),
     problem: optional(text),
     reportsStatus: optional(flag),

@@ -9,6 +9,7 @@ import {
   struct,
   text,
 } from '../base/shape.ts';
+import type { AppOptions } from './app-options.ts';
 import { type Collection, collection } from './record.ts';
 import type { Variables } from './revisions/variables.ts';
 
@@ -274,6 +275,9 @@ export type CommitJob = {
   readonly testVariables: Variables;
   /** The text of the application's override file. */
   readonly override?: string | undefined;
+  readonly options?: AppOptions | undefined;
+  /** Whether the files come from `flotilla deploy`. */
+  readonly isUpload?: boolean | undefined;
 };
 
 export type CommitEvent =

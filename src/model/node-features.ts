@@ -28,6 +28,13 @@ export const features = {
     needs: 'managers',
     until: 'An older leader only has `compose rollback`, and deploys what the command has sent.',
   },
+  appOptions: {
+    since: '0.6',
+    name: 'an option such as `--dir`, `--start-command` or `--with`',
+    page: 'init.md',
+    needs: 'managers',
+    until: 'It is refused, because an older leader would deploy without it.',
+  },
   failoverTimes: {
     since: '0.6',
     name: '`failover_after` in `x-standby`',

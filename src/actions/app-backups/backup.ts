@@ -21,6 +21,7 @@ import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Node } from '../node.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
+import { appOptionRecords } from '../../model/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { type Command, holding, locked, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -109,6 +110,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     ...contents,
     variables,
     override: overrideOf(context.queries, project),
+    options: context.queries.record(appOptionRecords, project)?.value,
     parts,
     projectOwners,
     ...(isPartial && { missing }),

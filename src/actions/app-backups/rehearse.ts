@@ -58,7 +58,12 @@ export async function rehearseRestore(
     quiet,
     {
       ...source,
-      backup: { ...beside(context, from, source.backup), variables: {}, override: undefined },
+      backup: {
+        ...beside(context, from, source.backup),
+        variables: {},
+        override: undefined,
+        options: undefined,
+      },
     },
     caller,
   );

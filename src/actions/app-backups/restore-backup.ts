@@ -151,6 +151,7 @@ export async function sourceOf(
       parts: withLoads(backup.parts, loads),
       variables: from !== project && differing !== '' ? {} : variablesToAdd(command, backup),
       override: isDataOnly ? undefined : backup.override,
+      options: isDataOnly ? undefined : backup.options,
     },
     isDataOnly,
     isIsolated,

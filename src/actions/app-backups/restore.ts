@@ -24,6 +24,7 @@ import { tryRestore } from '../projects/deployment/dry-run.ts';
 import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
+import { appOptionRecords } from '../../model/app-options.ts';
 import { overrideRecords } from '../../model/revisions/override.ts';
 import { restoreVariables } from '../revisions/variables.ts';
 import { type Command, locked, recordAside, requireReady } from '../data-steps/command.ts';
@@ -223,6 +224,8 @@ async function replace(restoring: Restoring): Promise<void> {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
     if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
+    if (backup.options !== undefined && table.get(appOptionRecords, project) === null)
+      table.put(appOptionRecords, project, backup.options);
     // Only an admin may store an override file.
     if (
       backup.override !== undefined &&

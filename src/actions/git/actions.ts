@@ -13,6 +13,7 @@ import {
 } from './records.ts';
 import { unnamed } from '../../model/access/audit.ts';
 import { pauseRecords, runRecords, runToFollow } from '../../model/git.ts';
+import { appOptionRecords } from '../../model/app-options.ts';
 import { keepVariables } from '../revisions/variables.ts';
 import { controlActions } from './control-runs.ts';
 import { previewActions } from './previews/actions.ts';
@@ -45,6 +46,7 @@ export const gitActions: readonly Action[] = [
         buildConstraints: settings.buildConstraints,
         previews: settings.previews,
         previewDomain: settings.previewDomain,
+        options: queries.record(appOptionRecords, project)?.value,
         publicKey,
         pausedMs: queries.record(pauseRecords, project)?.value,
         problem: runner?.problemOf(project),

@@ -4,6 +4,7 @@ import { AppError } from '../../base/app-error.ts';
 import { chooseBuildNode } from '../../manager/build-nodes.ts';
 import { memoryNow } from '../../os/machine-usage.ts';
 import type { Context } from '../context.ts';
+import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
@@ -53,6 +54,7 @@ export function commitJobOf(
     buildNode: builder && { id: builder.id, hostname: builder.hostname },
     variables: variablesOf(queries, { project }),
     override: overrideOf(queries, project),
+    options: storedAppOptions(queries, project),
     testVariables: variablesOf(queries, { project, set: 'tests' }),
   };
 }

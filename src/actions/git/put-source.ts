@@ -19,6 +19,7 @@ import { found, requestRun, shownRuns, sourceRecords, type StoredSource } from '
 import { generateKey } from './remote.ts';
 import { statusTargetOf } from './statuses/git-hosts.ts';
 import { newWebhookSecret } from './webhooks.ts';
+import { editAppOptions } from '../revisions/app-options.ts';
 import { editVariables, type VariablesEdit } from '../revisions/variables.ts';
 
 const sourcesMax = 100;
@@ -91,6 +92,7 @@ export async function putSource(
         code: 'BASE_LIMIT',
         message: `the settings are larger than ${settingsBytesMax} bytes`,
       });
+    editAppOptions(table, queries, { project, options: body.options });
     // This also stores the repository.
     editVariables(table, queries, { project, changes: changedVariables(body), user, source });
     // The server doesn't know a new key yet.
@@ -204,7 +206,10 @@ function changeOf(before: GitSettings, body: GitSettings): SettingsChange {
 }
 
 /** A URL starts afresh with what was known of its server. Credentials never follow it to another one. */
-function changed(before: StoredSource | null, body: GitSettings): Omit<StoredSource, 'id'> {
+function changed(
+  before: StoredSource | null,
+  { options: _, ...body }: GitSettings,
+): Omit<StoredSource, 'id'> {
   const old: GitSettings = before?.settings ?? {
     pollMs: 60_000,
     skipsOverride: true,

@@ -13,6 +13,7 @@ import {
   textLike,
   type ValueOf,
 } from '../../base/shape.ts';
+import { appOptions } from '../app-options.ts';
 import { deploymentShape } from '../deployment-shape.ts';
 import { variables } from '../revisions/variables.ts';
 import { slotHostname } from '../data/hostnames.ts';
@@ -73,6 +74,7 @@ export const manifest = object({
   variables: mapOf(variables),
   /** The text of the application's override file. */
   override: optional(text),
+  options: optional(appOptions),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
   /** Those of the project's files, and of the directories above them. Absent before 0.6.0. */

@@ -4,6 +4,7 @@ import { AppError } from '../../../base/app-error.ts';
 import { durationMs } from '../../../base/duration.ts';
 import { registryOfServer } from '../../../base/image-reference.ts';
 import { previewsMax, previewsUsual } from '../../../model/git-previews.ts';
+import { appOptionsOf, declareAppOptions } from '../../app-options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { variablesOf } from '../../env-file.ts';
@@ -15,7 +16,7 @@ import { ramInBytes } from '../../../base/units.ts';
 
 /** The flags of `git add` and `git update`. */
 export function declareSettings(command: Command): Command {
-  return command
+  return declareAppOptions(command)
     .option('-b, --branch <name>', "The branch to deploy; by default, the repository's default branch")
     .option('--tags <pattern>', "Deploy the highest tag that matches, such as 'v*', instead of a branch")
     .option('-f, --file <path>', 'Compose files, relative to the root of the repository', collectText)
@@ -150,6 +151,7 @@ async function settingsOf(
       ...variablesOf(list('env') ?? [], context.env),
     },
     secrets,
+    options: appOptionsOf({ options }),
     logins: await Promise.all((list('login') ?? []).map((one) => loginOf(one, context))),
   };
 }
