@@ -189,8 +189,9 @@ export const cancelGitRuns = operation({
   permission: 'change',
   runsOn: 'leader',
   summary:
-    'Cancel the runs in progress, and wait until they have ended. The services return to the previous revision',
-  parameters: project,
+    'Cancel the runs in progress, and wait until they have ended. The services return to the previous revision. ' +
+    '`upload`: only the run of the upload with this ID',
+  parameters: { ...project, upload: optional(text) },
   response: message(listOf(gitRun)),
 });
 

@@ -45,6 +45,7 @@ import * as tasks from './tasks.ts';
 import * as standby from './standby.ts';
 import * as volumeData from './volume-data.ts';
 import * as usageSamples from './usage-samples.ts';
+import * as uploads from './uploads.ts';
 import * as users from './users.ts';
 import * as volumes from './volumes.ts';
 import * as web from './web.ts';
@@ -70,7 +71,7 @@ export const operations: Readonly<Record<string, Named>> = {
   'Disks of all nodes': operationsIn(storage),
   Certificates: operationsIn(certificates),
   'Secrets and configs': operationsIn(data),
-  'Deploy on push': operationsIn(git),
+  'Deploy on push': operationsIn(git, uploads),
   Permits: operationsIn(permits),
   Node: operationsIn(ping, system, events, web),
   'Users and audit': operationsIn(users),

@@ -12,6 +12,7 @@ import {
   variants,
   integer,
 } from '../base/shape.ts';
+import { uploadKinds } from '../model/revisions/upload-kind.ts';
 import { deploymentResults } from '../model/revisions/deployment-record.ts';
 import { logParameters } from './log-parameters.ts';
 import { events, message, operation } from './operation.ts';
@@ -93,6 +94,7 @@ const revision = named(
   'Revision',
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
     'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
+    '`upload`: `flotilla deploy` has sent that `commit`, uncommitted `changes` to it, or a `directory` without Git. ' +
     '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. ' +
     '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision. ' +
     '`hasNewCode` and `newSettings` compare it with the last revision that has run before it.',
@@ -106,6 +108,7 @@ const revision = named(
     subject: optional(text),
     author: optional(text),
     run: optional(integer),
+    upload: optional(oneOf(...uploadKinds)),
     restores: optional(integer),
     restoredFrom: optional(text),
     adoptedFrom: optional(texts),

@@ -8,6 +8,8 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** The parts of Docker's configuration that a command uses. The daemon reads the logins. */
 export type DockerConfig = {
   readonly currentContext: string | null;
+  /** The registries for which it has a login, or names a credential helper. */
+  readonly loginServers: readonly string[];
   /** The proxy variables that Docker passes to every container. */
   readonly proxyVariables: Readonly<Record<string, string>>;
 };
@@ -22,6 +24,7 @@ export function readDockerConfig(env: Env): DockerConfig {
   const config = recordOf(readJson(path));
   return {
     currentContext: textIn(config, 'currentContext') || null,
+    loginServers: Object.keys({ ...recordOf(config['auths']), ...recordOf(config['credHelpers']) }),
     proxyVariables: variablesOf(recordOf(recordOf(config['proxies'])['default'])),
   };
 }

@@ -1,9 +1,9 @@
 import type { RegistryLogin } from '../api/image-transfers.ts';
 import { isAppError } from '../base/app-error.ts';
-import { parseImageName } from '../base/image-reference.ts';
+import { parseImageName, registryOfServer } from '../base/image-reference.ts';
 import type { Logins } from '../deploy/access.ts';
 import { pathExistsSync } from '../os/sync-files.ts';
-import { dockerConfigPath } from './docker-config.ts';
+import { dockerConfigPath, readDockerConfig } from './docker-config.ts';
 import { remoteOf } from './remote/contexts.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -22,6 +22,15 @@ export function loginsOf(env: Env): Logins {
 /** The same, or nothing if the user has never logged in. Then a deployment makes one call less. */
 export function loginsIfAny(env: Env): Logins | undefined {
   return pathExistsSync(dockerConfigPath(env)) ? loginsOf(env) : undefined;
+}
+
+/** All logins of the user, for a deployment whose images only the server knows. One that can't be read is left out. */
+export async function allLogins(env: Env): Promise<readonly RegistryLogin[]> {
+  const references = new Set(
+    readDockerConfig(env).loginServers.map((one) => `${registryOfServer(one)}/any`),
+  );
+  const found = Array.from(references, (one) => loginsForPull([one], env, { isForOthers: true }));
+  return (await Promise.all(found)).flat();
 }
 
 /**

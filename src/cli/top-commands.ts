@@ -10,6 +10,10 @@ export const commands: Subcommands = {
     summary: 'Write a compose file for the project in this directory',
     load: async () => (await import('./commands/init.ts')).initCommand,
   },
+  deploy: {
+    summary: 'Send this directory to the server, which builds and deploys it',
+    load: async () => (await import('./commands/deploy/deploy.ts')).deployCommand,
+  },
   rollback: {
     summary: 'Return an application to its former code, and keep its settings',
     load: async () => (await import('./commands/rollback.ts')).rollbackCommand,

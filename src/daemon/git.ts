@@ -2,7 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Context, DaemonControls } from '../actions/context.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
 import { publishedUrl } from '../actions/ingress/published-url.ts';
-import { sourceRecords } from '../actions/git/records.ts';
+import { sourceRecords, uploadRecords } from '../actions/git/records.ts';
 import { isEveryAddress } from '../base/ports.ts';
 import { runRecords } from '../model/git.ts';
 import type { GitRunner } from '../actions/git/runner.ts';
@@ -24,7 +24,7 @@ export type Git = DaemonControls['git'] & {
   readonly close: () => Promise<void>;
 };
 
-/** Deploy on push. Its code is loaded once there is a repository, and its port is open while one has a webhook. */
+/** Deploy on push. Its code is loaded for the first repository or upload, and its port is open while one has a webhook. */
 export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Dispatch): Git {
   const { manager, queries, log } = parts;
   const { webhookListen: address } = config;
@@ -102,7 +102,7 @@ export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Disp
       await Promise.all([removeTree(`${config.rootDir}/jails`), removeTree(`${config.runDir}/git`)]);
       stopRunning = manager.runDuties([
         {
-          isNeeded: (objects) => hasRecordOf(objects, sourceRecords, previewRecords),
+          isNeeded: (objects) => hasRecordOf(objects, sourceRecords, uploadRecords, previewRecords),
           load: async (term) => (await openRunner()).controllers(term),
         },
       ]);

@@ -3,6 +3,7 @@ import {
   listOf,
   named,
   number,
+  object,
   oneOf,
   optional,
   type Shape,
@@ -11,6 +12,7 @@ import {
 } from '../base/shape.ts';
 import type { AppOptions } from './app-options.ts';
 import { type Collection, collection } from './record.ts';
+import { type UploadKind, uploadKinds } from './revisions/upload-kind.ts';
 import type { Variables } from './revisions/variables.ts';
 
 /** A run is finished unless it is `waiting` or `running`. */
@@ -38,6 +40,8 @@ export type GitRun = {
   readonly tag?: string | undefined;
   /** For `git sync`: the run of a push that was under way. If both have the same commit, its result counts. */
   readonly follows?: number | undefined;
+  /** Its files come from `flotilla deploy`, and not from a repository. `tree`: their digest. */
+  readonly upload?: { readonly id: string; readonly tree: string; readonly of: UploadKind } | undefined;
   /** The release that it has begun. */
   readonly releaseId?: string | undefined;
   readonly createdMs: number;
@@ -47,12 +51,16 @@ export type GitRun = {
   readonly message?: string | undefined;
   /** The permits that it has lacked. */
   readonly permits?: readonly string[] | undefined;
+  /** The variables that it has lacked. `anyVariable` stands for a missing `.env`. */
+  readonly variables?: readonly string[] | undefined;
 };
+
+export const anyVariable = '*';
 
 export const gitRun: Shape<GitRun> = named(
   'GitRun',
-  'One attempt to deploy the newest commit of a branch, or ' +
-    '`ref`. `ending` says more about a finished run than `state`.',
+  'One attempt to deploy the newest commit of a branch, ' +
+    '`ref`, or an `upload`. `ending` says more about a finished run than `state`.',
   struct<GitRun>({
     number: integer,
     trigger: oneOf('add', 'update', 'push', 'poll', 'sync'),
@@ -66,12 +74,14 @@ export const gitRun: Shape<GitRun> = named(
     tip: optional(text),
     tag: optional(text),
     follows: optional(integer),
+    upload: optional(object({ id: text, tree: text, of: oneOf(...uploadKinds) })),
     releaseId: optional(text),
     createdMs: number,
     startedMs: optional(number),
     endedMs: optional(number),
     message: optional(text),
     permits: optional(listOf(text)),
+    variables: optional(listOf(text)),
   }),
 );
 
@@ -80,9 +90,21 @@ export const runRecords: Collection<readonly GitRun[]> = collection('git-runs', 
 /** By project: since when pushes start no runs. */
 export const pauseRecords: Collection<number> = collection('git-pauses', number);
 
-export type RunRequest = Pick<GitRun, 'trigger' | 'commit' | 'ref' | 'user' | 'follows' | 'createdMs'>;
+export type RunRequest = Pick<
+  GitRun,
+  'trigger' | 'commit' | 'subject' | 'author' | 'ref' | 'user' | 'follows' | 'upload' | 'createdMs'
+>;
 
 export const gitRunsMax = 10;
+
+/** Shortens the subject or the author of a commit for the store. */
+export function commitLine(line: string): string {
+  return line.trimEnd().replace(/^(.{99}).{2,}$/su, '$1…');
+}
+
+export function isOfRepository({ upload }: Pick<GitRun, 'upload'>): boolean {
+  return upload === undefined;
+}
 
 export function isFinished({ state }: GitRun): boolean {
   return state !== 'waiting' && state !== 'running';
@@ -101,10 +123,15 @@ export function isForced({ trigger }: Pick<GitRun, 'trigger'>): boolean {
   return trigger !== 'push' && trigger !== 'poll';
 }
 
-/** In and out: runs, the newest first. At most one waits, because it fetches whatever is newest when it starts. */
+/**
+ * In and out: runs, the newest first. At most one run of the repository waits, because it fetches whatever is newest
+ * when it starts. Each upload has a run of its own.
+ */
 export function withRequest(runs: readonly GitRun[], request: RunRequest): GitRun[] {
   const [last, ...earlier] = runs;
-  if (last?.state === 'waiting' && last.ref === request.ref) {
+  const isReplaced = (one: GitRun): boolean =>
+    one.state === 'waiting' && isOfRepository(one) && isOfRepository(request);
+  if (last !== undefined && isReplaced(last) && last.ref === request.ref) {
     const { trigger, user } = isForced(last) ? last : request;
     // A request that follows no run wants a deployment of its own.
     const { follows: _, ...alone } = last;
@@ -122,13 +149,15 @@ export function withRequest(runs: readonly GitRun[], request: RunRequest): GitRu
     ];
   }
   const before = runs.map((one): GitRun =>
-    one.state === 'waiting' ? { ...one, state: 'superseded', endedMs: request.createdMs } : one,
+    isReplaced(one) ? { ...one, state: 'superseded', endedMs: request.createdMs } : one,
   );
   const all: GitRun[] = [{ ...request, number: (last?.number ?? 0) + 1, state: 'waiting' }, ...before];
-  // A run that waits for a long canary stays, however many runs fail meanwhile.
-  const open = all.filter((one) => !isFinished(one));
-  const finished = all.filter(isFinished).slice(0, Math.max(0, gitRunsMax - open.length));
-  return all.filter((one) => open.includes(one) || finished.includes(one));
+  // However many runs follow, one that waits for a long canary stays, and so does the one that polling compares with.
+  const needed = all.filter((one) => !isFinished(one) || one === lastOfBranch(all));
+  const others = all
+    .filter((one) => !needed.includes(one))
+    .slice(0, Math.max(0, gitRunsMax - needed.length));
+  return all.filter((one) => needed.includes(one) || others.includes(one));
 }
 
 /** The run that `git sync` follows: that of a push which has begun after the last change of the variables. */
@@ -174,11 +203,12 @@ function isTried({ state }: GitRun): boolean {
   return state === 'deployed' || state === 'failed' || state === 'unchanged';
 }
 
-/** The newest run that has dealt with a commit of the branch. A tag that was deployed stays until the next push. */
+/** The newest run that has dealt with a commit of the branch. A tag or an upload stays until the next push. */
 function lastOfBranch(runs: readonly GitRun[]): GitRun | undefined {
-  return runs.find(
+  return runs.filter(isOfRepository).find(
     (one) =>
-      isTried(one) &&
+      // A later run has taken over the release of one that is superseded.
+      (isTried(one) || (one.state === 'superseded' && one.releaseId !== undefined)) &&
       one.commit !== undefined &&
       one.ending !== 'unreachable' &&
       (one.ref === undefined || one.state === 'deployed'),
@@ -190,8 +220,8 @@ export function requestAfterPoll(
   runs: readonly GitRun[],
   commit: string,
 ): Omit<RunRequest, 'createdMs'> | null {
-  const open = runs.find((one) => !isFinished(one));
-  const known = open !== undefined && open === runs[0] ? open : lastOfBranch(runs);
+  const newest = runs.find(isOfRepository);
+  const known = newest !== undefined && !isFinished(newest) ? newest : lastOfBranch(runs);
   // Only this run knows that somebody has asked for a tag, or for the same commit again.
   const [last] = runs;
   if (last?.ending === 'unreachable' && isForced(last)) return { trigger: last.trigger, ref: last.ref };
@@ -237,7 +267,10 @@ export function runAfterUpdate(
 ): Pick<GitRun, 'ref'> | { readonly reason: string } {
   if (isPaused) return { reason: 'the repository is paused' };
   if (change === 'source') return {};
-  const last = runs.find((one) => one.state !== 'superseded');
+  const last = runs.find((one) =>
+    isOfRepository(one) ? one.state !== 'superseded' : one.state !== 'failed',
+  );
+  if (last?.upload !== undefined) return { reason: 'it would replace what `flotilla deploy` has sent' };
   const needsRetry = last === undefined || (last.state === 'failed' && last.releaseId === undefined);
   if (change === 'triggers' || (change === 'credentials' && !needsRetry))
     return { reason: 'these settings do not change what is deployed' };

@@ -21,6 +21,13 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  uploads: {
+    since: '0.6',
+    name: '`flotilla deploy`',
+    page: 'deploy.md',
+    needs: 'managers',
+    until: 'It is refused.',
+  },
   codeRollback: {
     since: '0.6',
     name: '`flotilla rollback`, and applying an override file that a command has left out',

@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { Script } from 'node:vm';
+import { cacheDirOf } from './cache-dir.ts';
 
 const head = '(function (exports, require, module, __filename, __dirname) {';
 
@@ -84,9 +85,7 @@ export function compiledDir(
   const isOwn = !programDir.startsWith('/usr/') && statSync(programDir).uid === uid;
   if (isOwn && orNull(() => accessSync(programDir, constants.W_OK)) !== null)
     return `${programDir}/compiled`;
-  const caches =
-    uid === 0 ? '/var/cache' : env['XDG_CACHE_HOME'] || `${env['HOME'] ?? '/nonexistent'}/.cache`;
-  return `${caches}/flotilla/compiled`;
+  return `${cacheDirOf(env)}/compiled`;
 }
 
 /** The open file is checked too: whoever can write a directory above could have swapped ours in between. */

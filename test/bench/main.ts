@@ -12,6 +12,7 @@ const byDefault = [
   'build5000',
   'compose/',
   'down10',
+  'deploy',
   'image-copy',
   'mounted-files',
   'noop',

@@ -9,7 +9,7 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { User } from '../../model/access/user.ts';
 import type { Context } from '../context.ts';
 import { usersOf } from '../../manager/users.ts';
-import { sourceRecords } from '../git/records.ts';
+import { sourceRecords, uploadRecords } from '../git/records.ts';
 import { recordedOwner } from '../../model/access/ownership.ts';
 
 export type Holdings = Pick<Context, 'queries' | 'manager'>;
@@ -44,7 +44,7 @@ export function knownProjects({ queries, manager }: Holdings): string[] {
   return [
     ...queries.all('project').map((one) => one.name),
     ...new Set(allResources({ queries }).flatMap((one) => recordedOwner(one) ?? [])),
-    ...[permitRecords, sourceRecords, previewRecords].flatMap((of: Collection<unknown>) =>
+    ...[permitRecords, sourceRecords, uploadRecords, previewRecords].flatMap((of: Collection<unknown>) =>
       queries.records(of).map((one) => one.key),
     ),
     ...(manager === null ? [] : usersOf(manager.records.read()).flatMap((one) => one.projects ?? [])),

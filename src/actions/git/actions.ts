@@ -1,4 +1,5 @@
 import * as git from '../../api/git.ts';
+import { deployUpload, sendUploadFiles } from '../../api/uploads.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type Action, managerAction } from '../action.ts';
 import {
@@ -8,14 +9,17 @@ import {
   requestRun,
   shownRuns,
   gitSourceIn,
-  gitSourceOf,
+  requireRuns,
   sourceRecords,
+  tableOf,
+  uploadRecords,
 } from './records.ts';
 import { unnamed } from '../../model/access/audit.ts';
 import { pauseRecords, runRecords, runToFollow } from '../../model/git.ts';
 import { appOptionRecords } from '../../model/app-options.ts';
 import { keepVariables } from '../revisions/variables.ts';
 import { controlActions } from './control-runs.ts';
+import { senderKey } from './uploads/senders.ts';
 import { previewActions } from './previews/actions.ts';
 import { variablesChangedMs } from '../revisions/variables.ts';
 
@@ -62,11 +66,17 @@ export const gitActions: readonly Action[] = [
   ),
   managerAction(git.removeGitSource, ({ records }, { project }) =>
     records.edit((table) => {
-      found(table.get(sourceRecords, project), project);
+      const {
+        id,
+        settings: { files, profiles, skipsOverride },
+      } = found(table.get(sourceRecords, project), project);
+      const hasUploads = table.get(uploadRecords, project) !== null;
       // The variables belong to the application, also those that version 0.2.0 has stored with the repository.
       keepVariables(table, project);
       forgetRuns(table, project);
       table.remove(sourceRecords, project);
+      if (hasUploads)
+        table.put(uploadRecords, project, { id, settings: { files, profiles, skipsOverride } });
       return {};
     }),
   ),
@@ -101,11 +111,21 @@ export const gitActions: readonly Action[] = [
     }),
   ),
   managerAction(git.listGitRuns, async ({ queries }, { project }) => {
-    found(gitSourceOf(queries, project), project);
+    requireRuns(tableOf(queries), project);
     return shownRuns(queries, project);
   }),
+  managerAction(deployUpload, async function* (context, input, caller) {
+    yield* (await import('./uploads/deploy-upload.ts')).deployUpload(context, input, caller);
+  }),
+  managerAction(sendUploadFiles, async ({ daemon }, { project, id, body }) => {
+    const deliver = (await daemon.git.runner()).senders.get(senderKey(project, id))?.deliver;
+    if (deliver === undefined)
+      throw new AppError({ code: 'DAEMON_GIT_FAILED', message: 'no run waits for these files' });
+    await deliver(body);
+    return {};
+  }),
   managerAction(git.readGitLog, async function* (context, input, { signal }) {
-    found(gitSourceOf(context.queries, input.project), input.project);
+    requireRuns(tableOf(context.queries), input.project);
     const runner = await context.daemon.git.runner();
     yield* (await import('./read-log.ts')).readLog(context, runner, { ...input, signal });
   }),

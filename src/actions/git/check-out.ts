@@ -1,3 +1,4 @@
+import { commitLine } from '../../model/git.ts';
 import { parseGitUrl, submoduleSource, submoduleUrl } from '../../model/git-urls.ts';
 import { fileFacts, pathExists, removeTree } from '../../os/files.ts';
 import { FetchError, type GitAccess, gitFailed, runGit } from './git-program.ts';
@@ -44,9 +45,7 @@ export class CheckOut {
     const { url = '' } = this.#access.settings;
     const { gitDir, commit } = await this.#checkOut({ url, wanted: this.#options.wanted, place: '' });
     const shown = await this.#git({ url, place: '' }, [gitDir, 'log', '-1', '--format=%an%n%s', commit]);
-    const [author = '', subject = ''] = shown
-      .split('\n')
-      .map((line) => line.trimEnd().replace(/^(.{99}).{2,}$/su, '$1…'));
+    const [author = '', subject = ''] = shown.split('\n').map(commitLine);
     // The next fetch tells the server what it need not send.
     await this.#git({ url, place: '' }, [gitDir, 'update-ref', lastRef, commit]);
     return { commit, subject, author, hasSubmodules: this.#repositories > 1 };

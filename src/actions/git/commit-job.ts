@@ -27,7 +27,7 @@ const otherMachine: Machine = { totalBytes: 0, freeBytes: 0, missing: ['cpu', 'm
 export function commitJobOf(
   { queries, engine, nodeId }: Pick<Context, 'queries' | 'engine' | 'nodeId'>,
   { project, settings }: { readonly project: string; readonly settings: GitSettings },
-  place: Pick<CommitJob, 'dir' | 'commit'>,
+  place: Pick<CommitJob, 'dir' | 'commit' | 'isUpload'>,
 ): CommitJob {
   const { buildConstraints: constraints = [] } = settings;
   const builder =
@@ -38,7 +38,7 @@ export function commitJobOf(
     throw new AppError({
       code: 'DAEMON_GIT_FAILED',
       message: `no ready node meets the constraints for builds: ${constraints.join(', ')}`,
-      hint: `start such a node, or change --build-constraint; then: flotilla git sync ${project}`,
+      hint: `start such a node, or change --build-constraint; then: flotilla ${place.isUpload === true ? 'deploy' : `git sync ${project}`}`,
     });
   const isHere = builder === undefined || builder.id === nodeId;
   return {

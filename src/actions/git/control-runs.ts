@@ -2,7 +2,7 @@ import * as git from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type GitRun, isFinished, isForced, pauseRecords, runRecords } from '../../model/git.ts';
 import { type Action, managerAction } from '../action.ts';
-import { found, requestRun, gitSourceIn } from './records.ts';
+import { found, requestRun, gitSourceIn, requireRuns } from './records.ts';
 
 const lookEveryMs = 100;
 
@@ -33,28 +33,34 @@ export const controlActions: readonly Action[] = [
       return { run: requestRun(table, project, { trigger: 'poll', createdMs: clock.nowMs() }) };
     }),
   ),
-  managerAction(git.cancelGitRuns, async ({ records, queries, clock }, { project }, { signal }) => {
-    const numbers = await records.edit((table) => {
-      found(gitSourceIn(table, project), project);
-      const runs = table.get(runRecords, project) ?? [];
-      if (runs.every(isFinished))
-        throw new AppError({
-          code: 'DAEMON_GIT_NOT_FOUND',
-          message: `${project} has no run in progress`,
-          hint: `to undo a deployment: flotilla rollback -p ${project}`,
-        });
-      table.put(
-        runRecords,
-        project,
-        runs.map((one) => ended(one, 'cancelled', clock.nowMs())),
-      );
-      return runs.filter((one) => !isFinished(one)).map((one) => one.number);
-    });
-    const cancelled = (): GitRun[] =>
-      (queries.record(runRecords, project)?.value ?? []).filter((one) => numbers.includes(one.number));
-    while (!cancelled().every(isFinished)) await clock.sleep(lookEveryMs, signal);
-    return cancelled();
-  }),
+  managerAction(
+    git.cancelGitRuns,
+    async ({ records, queries, clock }, { project, upload }, { signal }) => {
+      const isMeant = (one: GitRun): boolean =>
+        upload === undefined ? !isFinished(one) : one.upload?.id === upload;
+      const numbers = await records.edit((table) => {
+        if (upload !== undefined && table.get(runRecords, project) === null) return [];
+        requireRuns(table, project);
+        const runs = table.get(runRecords, project) ?? [];
+        if (upload === undefined && runs.every(isFinished))
+          throw new AppError({
+            code: 'DAEMON_GIT_NOT_FOUND',
+            message: `${project} has no run in progress`,
+            hint: `to undo a deployment: flotilla rollback -p ${project}`,
+          });
+        table.put(
+          runRecords,
+          project,
+          runs.map((one) => (isMeant(one) ? ended(one, 'cancelled', clock.nowMs()) : one)),
+        );
+        return runs.filter(isMeant).map((one) => one.number);
+      });
+      const cancelled = (): GitRun[] =>
+        (queries.record(runRecords, project)?.value ?? []).filter((one) => numbers.includes(one.number));
+      while (!cancelled().every(isFinished)) await clock.sleep(lookEveryMs, signal);
+      return cancelled();
+    },
+  ),
 ];
 
 /** A run that waits ends at once. One that is running is only marked, and ends when it has stopped. */

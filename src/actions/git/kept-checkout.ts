@@ -11,16 +11,18 @@ import {
   writeFileWhole,
 } from '../../os/files.ts';
 import { treeSizes } from '../../os/tree-size.ts';
+import type { GitRun } from '../../model/git.ts';
 import type { Context } from '../context.ts';
-import { gitSourceOf, type StoredSource } from './records.ts';
+import { sourceOfRun, type StoredSource, tableOf } from './records.ts';
 
 /** A repository keeps the files of every commit that it has fetched, so a run starts afresh after so many. */
 const runsMax = 50;
 
-type Places = {
+export type Places = {
   readonly project: string;
   readonly source: StoredSource;
-  /** The files, and the repositories. */
+  readonly run: GitRun;
+  /** The files, and the repositories or the listing of an upload. */
   readonly dir: string;
   readonly scratchDir: string;
 };
@@ -29,8 +31,8 @@ type Places = {
 const inTurn = keyedLock();
 
 /**
- * The checkout of an application between two runs, so that git only fetches and writes what has changed. Only root
- * can write to a checkout, so it is as git has left it.
+ * The checkout of an application between two runs, so that only changed files travel and are written. Only root
+ * can write to a checkout, so it is as the last run has left it.
  */
 export class KeptCheckout {
   readonly #parts: Pick<Context, 'daemon' | 'queries'>;
@@ -51,9 +53,9 @@ export class KeptCheckout {
     return inTurn(this.#keptDir, () => this.#take());
   }
 
-  /** Call it when nothing reads the files any more. */
-  keep(): Promise<void> {
-    return inTurn(this.#keptDir, () => this.#keep());
+  /** Call it when nothing reads the files any more. Without `sizeBytes`, it measures them. */
+  keep(sizeBytes?: number): Promise<void> {
+    return inTurn(this.#keptDir, () => this.#keep(sizeBytes));
   }
 
   async #take(): Promise<void> {
@@ -69,15 +71,13 @@ export class KeptCheckout {
     await removeTree(kept);
   }
 
-  async #keep(): Promise<void> {
-    const { project, source, dir, scratchDir } = this.#places;
+  async #keep(sizeBytes: number | undefined): Promise<void> {
+    const { project, source, run, dir, scratchDir } = this.#places;
     const kept = this.#keptDir;
-    const runs = this.#earlierRuns + 1;
+    const runs = run.upload === undefined ? this.#earlierRuns + 1 : 0;
     if (runs >= runsMax || (await pathExists(kept))) return;
-    const usedBytes = [...(await treeSizes([dir, scratchDir])).values()].reduce(
-      (sum, one) => sum + one,
-      0,
-    );
+    const usedBytes =
+      sizeBytes ?? [...(await treeSizes([dir, scratchDir])).values()].reduce((sum, one) => sum + one, 0);
     try {
       await ensureDir(kept, 0o700);
       await renamePath(dir, `${kept}/files`);
@@ -87,7 +87,8 @@ export class KeptCheckout {
       await removeTree(kept);
       throw error;
     }
-    const hasOriginal = (): boolean => gitSourceOf(this.#parts.queries, project)?.id === source.id;
+    const hasOriginal = (): boolean =>
+      sourceOfRun(tableOf(this.#parts.queries), project, run)?.id === source.id;
     await cachedCopies.keep(kept, { usedBytes, freedBytes: usedBytes, hasOriginal });
   }
 }

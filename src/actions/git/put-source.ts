@@ -15,7 +15,14 @@ import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { ManagerContext } from '../context.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import { found, requestRun, shownRuns, sourceRecords, type StoredSource } from './records.ts';
+import {
+  found,
+  requestRun,
+  shownRuns,
+  sourceRecords,
+  type StoredSource,
+  uploadRecords,
+} from './records.ts';
 import { generateKey } from './remote.ts';
 import { statusTargetOf } from './statuses/git-hosts.ts';
 import { newWebhookSecret } from './webhooks.ts';
@@ -38,11 +45,7 @@ export async function putSource(
   { user, warn }: Caller,
 ): Promise<ValueOf<typeof putGitSource.response.shape>> {
   const { queries, records, daemon, random, clock } = context;
-  checkProjectName(project);
-  if (isReservedName(project))
-    throw badRequest(`the name ${project} is reserved for tests and previews`);
-  const parent = parentOfPreview(queries, project);
-  if (parent !== null) throw badRequest(`${project} is a preview, and has the settings of ${parent}`);
+  checkApplicationName(queries, project);
   const before = isUpdate ? found(queries.record(sourceRecords, project), project).value : null;
   const remote = parseGitUrl(body.url ?? before?.settings.url ?? '');
   if (!remote.ok) throw badRequest(`the URL is invalid: ${remote.message}`);
@@ -82,16 +85,14 @@ export async function putSource(
     const present = table.get(sourceRecords, project);
     if (isUpdate) found(present, project);
     else checkNew(project, present !== null, queries.records(sourceRecords).length);
+    // A new repository goes on with the files and profiles that `flotilla deploy` was given.
+    const chosen = isUpdate ? undefined : table.get(uploadRecords, project)?.settings;
     const source = {
-      ...changed(present, added),
+      ...changed(present, { ...chosen, ...added }),
       id: present?.id ?? id,
       ...(key && { publicKey: key.publicKey }),
     };
-    if (JSON.stringify(source).length > settingsBytesMax)
-      throw new AppError({
-        code: 'BASE_LIMIT',
-        message: `the settings are larger than ${settingsBytesMax} bytes`,
-      });
+    checkSettingsSize(source);
     editAppOptions(table, queries, { project, options: body.options });
     // This also stores the repository.
     editVariables(table, queries, { project, changes: changedVariables(body), user, source });
@@ -111,6 +112,23 @@ export async function putSource(
   if (constraints.length > 0 && chooseBuildNode(queries.all('node'), { project, constraints }) === null)
     warn(`DAEMON_GIT_FAILED: runs will fail until a ready node meets ${constraints.join(', ')}`);
   return { ...started, webhookUrl, webhookSecret, publicKey: key?.publicKey };
+}
+
+/** Refuses a name that no repository or upload may deploy. */
+export function checkApplicationName(queries: ManagerContext['queries'], project: string): void {
+  checkProjectName(project);
+  if (isReservedName(project))
+    throw badRequest(`the name ${project} is reserved for tests and previews`);
+  const parent = parentOfPreview(queries, project);
+  if (parent !== null) throw badRequest(`${project} is a preview, and has the settings of ${parent}`);
+}
+
+export function checkSettingsSize(source: StoredSource): void {
+  if (JSON.stringify(source).length > settingsBytesMax)
+    throw new AppError({
+      code: 'BASE_LIMIT',
+      message: `the settings are larger than ${settingsBytesMax} bytes`,
+    });
 }
 
 function checkStatusUrl(
@@ -160,7 +178,11 @@ function checkValues(body: GitSettings): void {
         'for example: node.labels.builds==true',
       );
   }
-  const outside = body.files?.find((one) => /^$|^\/|(?:^|\/)\.\.(?:\/|$)/.test(one));
+  checkFiles(body.files);
+}
+
+export function checkFiles(files: readonly string[] = []): void {
+  const outside = files.find((one) => /^$|^\/|(?:^|\/)\.\.(?:\/|$)/.test(one));
   if (outside !== undefined)
     throw badRequest(`${JSON.stringify(outside)} is not a path inside the repository`);
 }

@@ -35,6 +35,8 @@ export const sourceRecords: Collection<StoredSource> = collection(
     knownHosts: optional(text),
   }),
 );
+/** The applications that `flotilla deploy` has sent, with the settings that count without a repository. */
+export const uploadRecords: Collection<StoredSource> = collection('upload-sources', sourceRecords.shape);
 export const deliveryRecords: Collection<readonly string[]> = collection('git-deliveries', listOf(text));
 /** The IDs of the images that runs have built. */
 export const imageRecords: Collection<readonly string[]> = collection('git-images', listOf(text));
@@ -52,7 +54,28 @@ export function gitSourceIn(table: Pick<RecordTable, 'get'>, project: string): S
 }
 
 export function gitSourceOf(queries: Pick<Queries, 'record'>, project: string): StoredSource | null {
-  return gitSourceIn({ get: (of, key) => queries.record(of, key)?.value ?? null }, project);
+  return gitSourceIn(tableOf(queries), project);
+}
+
+export function tableOf(queries: Pick<Queries, 'record'>): Pick<RecordTable, 'get'> {
+  return { get: (of, key) => queries.record(of, key)?.value ?? null };
+}
+
+/** The source of one run. An upload has the settings of the repository, if there is one, so that both deploy alike. */
+export function sourceOfRun(
+  table: Pick<RecordTable, 'get'>,
+  project: string,
+  run: GitRun,
+): StoredSource | null {
+  const repository = gitSourceIn(table, project);
+  if (run.upload === undefined) return repository;
+  const own = table.get(uploadRecords, project);
+  return own && { id: own.id, settings: (repository ?? own).settings };
+}
+
+/** Errors: DAEMON_GIT_NOT_FOUND if the application has neither a repository nor uploads. */
+export function requireRuns(table: Pick<RecordTable, 'get'>, project: string): void {
+  found(gitSourceIn(table, project) ?? table.get(uploadRecords, project), project);
 }
 
 /** Changes with each setting of a repository, and shows none of its secrets. */
@@ -71,7 +94,7 @@ export function previewsOf(queries: Pick<Queries, 'records'>, project: string): 
 /** Removes everything that is kept about the runs of an application. */
 export function forgetRuns(table: RecordTable, project: string): void {
   for (const run of table.get(runRecords, project) ?? []) table.remove(logRecords, logKey(project, run));
-  for (const one of [runRecords, deliveryRecords, imageRecords, pauseRecords])
+  for (const one of [runRecords, deliveryRecords, imageRecords, pauseRecords, uploadRecords])
     table.remove(one, project);
 }
 

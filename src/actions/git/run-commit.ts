@@ -1,10 +1,13 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
 import {
   type CommitEvent,
   type GitRun,
+  anyVariable,
   isFinished,
+  isOfRepository,
   deploysAgain,
   repeatedEnd,
   runRecords,
@@ -18,23 +21,27 @@ import { defaultDirOf } from '../confine/own-dir.ts';
 import { openJail, startSourceProcess } from '../projects/source-process.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
-import { fetchCommit, isUnreachable } from './fetch-commit.ts';
+import { isUnreachable } from './fetch-commit.ts';
 import { KeptCheckout } from './kept-checkout.ts';
 import { noteImage, removeOldImages } from './old-images.ts';
 import {
   logKey,
   logRecords,
   gitSourceIn,
-  gitSourceOf,
+  sourceOfRun,
+  tableOf,
   sourceRecords,
   type StoredSource,
 } from './records.ts';
+import { getFiles, type RunFiles } from './run-files.ts';
+import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
 
 export type GitParts = Context & { readonly manager: ManagerParts };
 
+type RunParts = GitParts & { readonly senders: Senders };
 type Subject = { readonly project: string; readonly source: StoredSource; readonly run: GitRun };
-type End = Pick<GitRun, 'state' | 'ending' | 'message' | 'permits'>;
+type End = Pick<GitRun, 'state' | 'ending' | 'message' | 'permits' | 'variables'>;
 
 /** To build and test. The leader limits the release by itself. */
 const runMsMax = 60 * 60_000;
@@ -53,14 +60,14 @@ const stops = {
 } as const satisfies Record<string, { line: string; end: End }>;
 
 /**
- * One run: fetches a commit, and has a process in a jail deploy it with the rights of a deployer. Once its release has
- * begun, the leader's decision about that release is the result of the run.
+ * One run: gets the files of a commit or an upload, and has a process in a jail deploy them with the rights of a
+ * deployer. Once its release has begun, the leader's decision about that release is the result of the run.
  */
 export class CommitRun {
   readonly project: string;
   readonly number: number;
   readonly log: RunLog;
-  readonly #parts: GitParts;
+  readonly #parts: RunParts;
   readonly #subject: Subject;
   readonly #term: AbortSignal;
   readonly #stop = new AbortController();
@@ -69,7 +76,7 @@ export class CommitRun {
   #releaseId: string | undefined;
   #isCancelling = false;
 
-  constructor(parts: GitParts, subject: Subject, term: AbortSignal) {
+  constructor(parts: RunParts, subject: Subject, term: AbortSignal) {
     const { project, run, source } = subject;
     this.#parts = parts;
     this.#subject = subject;
@@ -79,7 +86,7 @@ export class CommitRun {
     this.log = new RunLog(source.settings);
     this.#releaseId = run.releaseId;
     // The former leader may have begun the release without noting that.
-    if (run.state === 'running' && run.subject !== undefined) this.#commit = run.commit;
+    if (run.state === 'running' && (run.upload ?? run.subject) !== undefined) this.#commit = run.commit;
   }
 
   /** It only waits for its release, so the next run may begin. */
@@ -91,7 +98,7 @@ export class CommitRun {
   reconsider(): void {
     const { project, source } = this.#subject;
     const [run, [newest]] = [this.#run(), this.#runs()];
-    const present = gitSourceOf(this.#parts.queries, project);
+    const present = this.#presentSource();
     if (this.#releaseId === undefined && this.#findRelease() !== undefined)
       this.#inBackground(this.#store({ releaseId: this.#releaseId }));
     if (this.#releaseId !== undefined) {
@@ -100,8 +107,9 @@ export class CommitRun {
       return this.#inBackground(this.#parts.manager.control.cancelRelease(project, this.#releaseId));
     }
     const isOther = (waiting: GitRun): boolean =>
-      waiting.ref !== run.ref ||
-      (this.#commit !== undefined && (waiting.commit ?? this.#commit) !== this.#commit);
+      [run, waiting].every(isOfRepository) &&
+      (waiting.ref !== run.ref ||
+        (this.#commit !== undefined && (waiting.commit ?? this.#commit) !== this.#commit));
     if (run.ending === 'cancelled') this.#stopBecause('cancelled');
     else if (present?.id !== source.id) this.#stopBecause('overtaken');
     else if (run.ending === 'paused') this.#stopBecause('paused');
@@ -122,9 +130,9 @@ export class CommitRun {
     await this.#store({ ending: undefined, ...ended, endedMs: clock.nowMs() });
     if (ended.state !== 'deployed' && ended.state !== 'failed') return;
     audit.note({
-      user: `git:${project}`,
-      from: source.settings.url ?? '',
-      action: 'git run',
+      ...(isOfRepository(run)
+        ? { user: `git:${project}`, from: source.settings.url ?? '', action: 'git run' }
+        : { user: run.user ?? '', from: '', action: 'deploy run' }),
       project,
       target: this.#commit ?? '',
       outcome: ended.state === 'deployed' ? 'done' : 'failed',
@@ -141,26 +149,16 @@ export class CommitRun {
     if (found.state === 'running') this.log.add('Starting again: the last attempt was interrupted');
     const dir = this.#dir;
     const jail = await openJail(this.#parts, dir);
-    const places = { project, source, dir: `${jail.root}${dir}`, scratchDir: `${jail.root}.git` };
+    // A request may have joined this run until it began.
+    const run = this.#run();
+    const places = { project, source, run, dir: `${jail.root}${dir}`, scratchDir: `${jail.root}.git` };
     const checkout = new KeptCheckout(this.#parts, places);
-    let isReusable = false;
+    let files: RunFiles | undefined;
     try {
-      // A request may have joined this run until it began.
-      const run = this.#run();
-      this.log.add(`Fetching ${source.settings.url}${run.ref === undefined ? '' : ` at ${run.ref}`}`);
-      // A commit by its hash may need the whole history, which a kept repository would not get.
-      if (run.ref === undefined) await checkout.take();
-      const { knownHosts, hasSubmodules, ...fetched } = await fetchCommit(this.#parts, {
-        ...places,
-        ref: run.ref,
-        say: (line) => this.log.add(line),
-        signal: AbortSignal.any([this.#term, this.#stop.signal]),
-      });
-      isReusable = run.ref === undefined && !hasSubmodules;
-      const { commit, subject, tag } = fetched;
-      if (tag !== undefined) this.log.add(`Tag ${tag}`);
-      this.log.add(`Commit ${commit.slice(0, 12)}: ${subject}`);
-      await this.#store(fetched, knownHosts);
+      const signal = AbortSignal.any([this.#term, this.#stop.signal]);
+      files = await getFiles(this.#parts, { places, checkout, log: this.log, signal });
+      const { commit, logins } = files;
+      if (files.fetched !== undefined) await this.#store(files.fetched, files.knownHosts);
       this.#commit = commit;
       const repeated = deploysAgain(run, this.#runs(), commit)
         ? null
@@ -172,11 +170,11 @@ export class CommitRun {
         );
       if (repeated !== null) return repeated;
       this.reconsider();
-      return await this.#deploy({ jail: jail.root, dir, commit });
+      return await this.#deploy({ jail: jail.root, dir, commit }, logins);
     } finally {
-      if (isReusable)
+      if (files?.isReusable === true)
         await checkout
-          .keep()
+          .keep(files.sizeBytes)
           .catch((error: unknown) =>
             this.#parts.log.warn('git.checkout-not-kept', { project, error: messageOf(error) }),
           );
@@ -184,12 +182,19 @@ export class CommitRun {
     }
   }
 
-  async #deploy(place: Record<'jail' | 'dir' | 'commit', string>): Promise<End> {
+  async #deploy(
+    place: Record<'jail' | 'dir' | 'commit', string>,
+    logins: RunFiles['logins'] = [],
+  ): Promise<End> {
     this.#stop.signal.throwIfAborted();
     const { project } = this.#subject;
-    const { access, clock, queries } = this.#parts;
-    const { settings } = gitSourceOf(queries, project) ?? this.#subject.source;
-    const job = commitJobOf(this.#parts, { project, settings }, place);
+    const { access, clock } = this.#parts;
+    const { settings } = this.#presentSource() ?? this.#subject.source;
+    const job = commitJobOf(
+      this.#parts,
+      { project, settings },
+      { ...place, isUpload: !isOfRepository(this.#run()) },
+    );
     this.#hideVariables();
     const lent = access.lend({
       name: `git:${project}`,
@@ -203,7 +208,12 @@ export class CommitRun {
     ];
     try {
       const child = startSourceProcess<CommitEvent>(
-        { ...job, jail: place.jail, logins: settings.logins ?? [], token: lent.token.reveal() },
+        {
+          ...job,
+          jail: place.jail,
+          logins: [...logins, ...(settings.logins ?? [])],
+          token: lent.token.reveal(),
+        },
         AbortSignal.any([this.#term, kill.signal]),
       );
       this.#stop.signal.addEventListener('abort', () => child.send({ isToStop: true }));
@@ -272,8 +282,10 @@ export class CommitRun {
     if (!isAppError(error) || error.reasons.length === 0)
       this.log.add(`error: ${messageOf(error)}${hint}`);
     const isCancelled = isAppError(error, 'CLUSTER_RELEASE_CANCELLED');
-    const permits = isAppError(error) ? missingPermits([error, ...error.reasons]) : [];
-    if (permits.length > 0)
+    const reasons = isAppError(error) ? [error, ...error.reasons] : [];
+    const [permits, variables] = [missingPermits(reasons), missingVariables(reasons)];
+    // The command of an upload offers to give them.
+    if (permits.length > 0 && isOfRepository(this.#run()))
       this.log.add(
         'A push only gets what its application has permits for, because everybody who can push decides what runs. ' +
           `To give them and deploy: ${permitCommand(this.project, permits)} && flotilla git sync ${this.project}`,
@@ -281,6 +293,7 @@ export class CommitRun {
     return {
       state: 'failed',
       ...(permits.length > 0 && { permits }),
+      ...(variables.length > 0 && { variables }),
       ending: isOverruled ? 'overruled' : isCancelled ? 'cancelled' : undefined,
       message: this.log.hide(summaryOf(error).replaceAll(`${this.#dir}/`, '')).slice(0, 500),
     };
@@ -319,11 +332,12 @@ export class CommitRun {
   }
 
   #store(fields: Partial<GitRun>, knownHosts: string = ''): Promise<void> {
-    const { project, source } = this.#subject;
+    const { project, source, run } = this.#subject;
     return this.#parts.manager.records.edit((table) => {
       const runs = table.get(runRecords, project) ?? [];
       const isOpen = (one: GitRun): boolean => one.number === this.number && !isFinished(one);
-      if (!runs.some(isOpen) || !noteServer(table, { project, source, knownHosts })) return;
+      if (!runs.some(isOpen) || sourceOfRun(table, project, run)?.id !== source.id) return;
+      noteServer(table, { project, source, knownHosts });
       table.put(
         runRecords,
         project,
@@ -336,6 +350,10 @@ export class CommitRun {
   /** The checkout, as the process of the run sees it. */
   get #dir(): string {
     return defaultDirOf(this.#parts, this.project);
+  }
+
+  #presentSource(): StoredSource | null {
+    return sourceOfRun(tableOf(this.#parts.queries), this.project, this.#subject.run);
   }
 
   #presentRelease(): Release | undefined {
@@ -366,6 +384,15 @@ export function noteServer(
   )
     table.put(sourceRecords, project, { ...present, knownHosts });
   return true;
+}
+
+function missingVariables(reasons: readonly Pick<Diagnostic, 'fact'>[]): string[] {
+  const names = reasons.flatMap(({ fact }) => {
+    if (fact?.kind === 'dotenv-missing') return anyVariable;
+    if (fact?.kind === 'content-unset') return fact.variable;
+    return fact?.kind === 'variable-required' || fact?.kind === 'variable-unset' ? fact.name : [];
+  });
+  return [...new Set(names)].slice(0, 100);
 }
 
 /** Lists and notifications show one line, so that line names the first reason of a refusal. */

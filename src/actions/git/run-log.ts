@@ -1,8 +1,10 @@
 import type { GitSettings } from '../../api/git.ts';
 import { secretCharsMin } from '../../model/revisions/variables.ts';
+import type { Senders } from './uploads/senders.ts';
 
 /** What only the leader's memory has. */
 export type GitRuns = {
+  readonly senders: Senders;
   readonly logOf: (project: string, number: number) => RunLog | undefined;
   /** Why polling fails. */
   readonly problemOf: (project: string) => string | undefined;
@@ -26,7 +28,12 @@ export class RunLog {
 
   constructor({ secrets = {}, logins = [], token, statusToken, sshKey, webhookSecret }: GitSettings) {
     const all = [...Object.values(secrets), token, statusToken, sshKey, webhookSecret];
-    this.addSecrets([...all, ...logins.flatMap((one) => [one.password, one.identityToken])]);
+    this.addSecrets(all);
+    this.addLogins(logins);
+  }
+
+  addLogins(logins: GitSettings['logins'] = []): void {
+    this.addSecrets(logins.flatMap((one) => [one.password, one.identityToken]));
   }
 
   addSecrets(secrets: readonly (string | null | undefined)[]): void {

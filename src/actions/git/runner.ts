@@ -12,11 +12,20 @@ import {
 } from '../../model/git.ts';
 import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
 import { PreviewWatcher } from './previews/preview-watcher.ts';
-import { requestRun, gitSourceOf, keyOfSource, sourceRecords, type StoredSource } from './records.ts';
+import {
+  requestRun,
+  gitSourceOf,
+  keyOfSource,
+  sourceOfRun,
+  sourceRecords,
+  type StoredSource,
+  tableOf,
+} from './records.ts';
 import { Remote } from './remote.ts';
 import { CommitRun, type GitParts, noteServer } from './run-commit.ts';
 import type { RunLog } from './run-log.ts';
 import { StatusReporter } from './statuses/status-reporter.ts';
+import type { Senders } from './uploads/senders.ts';
 
 const runsAtOnceMax = 4;
 /** So that production never waits for previews alone. */
@@ -35,6 +44,7 @@ type Repository = Due & { readonly project: string; readonly source: StoredSourc
  * continues a run that was interrupted.
  */
 export class GitRunner {
+  readonly senders: Senders = new Map();
   readonly #parts: GitParts;
   readonly #running = new Set<CommitRun>();
   /** By the key of a poll. */
@@ -69,7 +79,8 @@ export class GitRunner {
         this.#find(project, run.number) === undefined &&
         (run.releaseId !== undefined ||
           (this.#hasRoomFor(project) && !repeatsOpenRun(run, this.#runsOf(project)))),
-      run: (subject, signal) => this.#work(new CommitRun(this.#parts, subject, signal)),
+      run: (subject, signal) =>
+        this.#work(new CommitRun({ ...this.#parts, senders: this.senders }, subject, signal)),
     };
     const polls: Controller<Repository> = {
       name: 'git polls',
@@ -138,12 +149,14 @@ export class GitRunner {
 
   /** The oldest first. */
   #openRuns(): (Repository & { readonly run: GitRun })[] {
-    return this.#repositories()
-      .flatMap(({ project, source }) =>
-        this.#runsOf(project)
-          .filter((run) => !isFinished(run))
-          .toReversed()
-          .map((run) => ({ key: `${project} ${run.number}`, project, source, run })),
+    const { queries } = this.#parts;
+    return queries
+      .records(runRecords)
+      .flatMap(({ key: project, value: runs }) =>
+        runs.toReversed().flatMap((run) => {
+          const source = isFinished(run) ? null : sourceOfRun(tableOf(queries), project, run);
+          return source === null ? [] : { key: `${project} ${run.number}`, project, source, run };
+        }),
       )
       .sort((a, b) => a.run.createdMs - b.run.createdMs);
   }

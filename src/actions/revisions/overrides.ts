@@ -42,7 +42,7 @@ export const overrideActions: readonly Action[] = [
       const open = table
         .get(runRecords, project)
         ?.find((one) => one.state === 'running' && one.releaseId === undefined);
-      if (open !== undefined)
+      if (open !== undefined && open.upload === undefined)
         requestRun(table, project, { trigger: 'update', ref: open.ref, createdMs: clock.nowMs() });
       return null;
     });

@@ -45,6 +45,8 @@ export const daemonCodes = {
   DAEMON_GIT_NOT_FOUND: 'No repository deploys this application, or it has no such run.',
   DAEMON_GIT_FAILED:
     "A repository can't be fetched, its webhooks can't be received, or a run has failed.",
+  DAEMON_UPLOAD_FAILED:
+    'The files of `flotilla deploy` have not arrived whole, so nothing was deployed.',
   DAEMON_GIT_TEST_FAILED: 'The test service of a commit has not exited with 0, so nothing was deployed.',
   DAEMON_WEBHOOK_REFUSED: 'A webhook has a wrong signature or time, or is for no repository.',
   DAEMON_WEBHOOK_REPLAYED: 'A webhook has been delivered before.',

@@ -127,6 +127,7 @@ function newRecord(
   const runs = commit === undefined ? [] : recordOf(view, runRecords, project.name)?.value;
   const run = runs?.find((one) => one.commit === commit && one.state === 'running');
   const { subject, author } = (commit === undefined ? origin?.deployment : run) ?? {};
+  const upload = commit === undefined ? origin?.deployment?.upload : run?.upload?.of;
   const user = run?.user ?? request?.user;
   const goal = options.noStart ? 'created' : (request?.goal ?? 'started');
   return {
@@ -135,6 +136,7 @@ function newRecord(
     ...(subject === undefined ? {} : { subject }),
     ...(author === undefined ? {} : { author }),
     ...(run === undefined ? {} : { run: run.number }),
+    ...(upload === undefined ? {} : { upload }),
     ...(restores === undefined ? {} : { restores }),
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
     ...(loadedFrom?.undelivered && { undelivered: loadedFrom.undelivered }),

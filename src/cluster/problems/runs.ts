@@ -182,7 +182,8 @@ function overdueBackup(
 
 export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
   for (const { key: projectName, value: runs } of recordsOf(view, runRecords)) {
-    const last = lastTried(runs);
+    // The command of an upload reports its own failure.
+    const last = lastTried(runs.filter((one) => one.upload === undefined || one.state === 'deployed'));
     const release = releaseOf(view, projectName);
     // A failed release is a problem of its own.
     const isListed = release?.state === 'failed' && release.id === last?.releaseId;

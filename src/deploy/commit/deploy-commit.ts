@@ -1,5 +1,6 @@
 import { listRevisions } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { CommitJob } from '../../model/git.ts';
@@ -142,7 +143,7 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined) return;
-  const update = `flotilla git update ${owner} --file ${files[0]}`;
+  const update = optionCommand({ owner, isUpload: job.isUpload }, `--file ${files[0]}`);
   if (!files.includes(override))
     yield {
       kind: 'note',

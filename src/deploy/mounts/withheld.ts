@@ -26,9 +26,16 @@ const screenedEntriesMax = limits.deployedFilesUnpackedMax / 512;
 /** What the compose file says about the paths of this machine. */
 type Known = { readonly databaseDirs?: readonly string[]; readonly envFiles?: readonly string[] };
 
+/** Which entries of a path are looked at. */
+type Scope = { readonly entriesMax?: number; readonly isWanted?: (name: string) => boolean };
+
 /** Finds what is withheld in a path of this machine. */
-export function screen(path: string, { databaseDirs = [], envFiles = [] }: Known = {}): Screened {
-  const { databases, others, unreadable } = findDatabases(path, databaseRule, screenedEntriesMax);
+export function screen(
+  path: string,
+  { databaseDirs = [], envFiles = [] }: Known = {},
+  { entriesMax = screenedEntriesMax, isWanted }: Scope = {},
+): Screened & { readonly unreadable: readonly string[] } {
+  const { databases, others, unreadable } = findDatabases(path, databaseRule, entriesMax, isWanted);
   const filled = [
     ...databases,
     ...unreadable,
@@ -48,6 +55,7 @@ export function screen(path: string, { databaseDirs = [], envFiles = [] }: Known
       ...rest.filter(isEnv).map((name) => ({ path: join(path, name), kind: 'env' }) as const),
     ],
     names: rest.filter((name) => !isEnv(name)),
+    unreadable,
   };
 }
 

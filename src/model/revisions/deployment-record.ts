@@ -2,6 +2,7 @@ import { unnamed } from '../access/audit.ts';
 import type { GitRun } from '../git.ts';
 import type { Goal } from '../progress.ts';
 import type { ObjectError } from '../task-object.ts';
+import { type UploadKind, uploadTexts } from './upload-kind.ts';
 
 /** `interrupted`: another command has deployed or stopped its services before it had a result. */
 export const deploymentResults = ['running', 'succeeded', 'failed', 'interrupted'] as const;
@@ -18,6 +19,8 @@ export type DeploymentRecord = {
   readonly subject?: string;
   readonly author?: string;
   readonly run?: number;
+  /** Set if its code has come from `flotilla deploy`. */
+  readonly upload?: UploadKind;
   /** A rollback has restored the revision with this number. */
   readonly restores?: number;
   /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */
@@ -77,7 +80,7 @@ export function newsTexts(revision: News): string[] {
 /** Where a deployment has come from, in a few words each. A revision shows its own number, and not that of its run. */
 export function originTexts(shown: Shown & { readonly number?: number | null }): string[] {
   const isRevision = typeof shown.number === 'number';
-  const { user, subject, author, run, restores, restoredFrom, adoptedFrom } = shown;
+  const { user, subject, author, run, upload, restores, restoredFrom, adoptedFrom } = shown;
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
   const isOfRoot = user === undefined || user === unnamed.socket;
   // Root is only named where the author of the commit would be taken for the deployer.
@@ -89,7 +92,8 @@ export function originTexts(shown: Shown & { readonly number?: number | null }):
     ...(subject === undefined
       ? []
       : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),
-    ...(run === undefined
+    ...(upload === undefined ? [] : [uploadTexts[upload]]),
+    ...(run === undefined || upload !== undefined
       ? []
       : [isRevision ? 'from the repository' : `from run ${run} of the repository`]),
     ...(isNamed ? [`deployed by ${isOfRoot ? 'root' : user}`] : []),
@@ -132,6 +136,7 @@ export function withFailedPushes<Revision extends Listed>(
       subject,
       author,
       user: rest.user,
+      upload: rest.upload?.of,
       reason,
     });
   }

@@ -21,9 +21,14 @@ export type FoundFiles = {
 
 /**
  * Searches a path for databases, nearest to the top first, and stops after about `entriesMax` entries. It follows no
- * link below the path, and skips Git's own files.
+ * link below the path, and skips Git's own files and what `isWanted` rejects.
  */
-export function findDatabases(path: string, rule: DatabaseRule, entriesMax: number): FoundFiles {
+export function findDatabases(
+  path: string,
+  rule: DatabaseRule,
+  entriesMax: number,
+  isWanted: (name: string) => boolean = () => true,
+): FoundFiles {
   const found = { databases: [] as string[], others: [] as string[], unreadable: [] as string[] };
   const facts = statFileSync(path);
   if (facts?.isFile === true) {
@@ -34,7 +39,7 @@ export function findDatabases(path: string, rule: DatabaseRule, entriesMax: numb
   let leftCount = entriesMax;
   for (const dir of dirs) {
     if (leftCount <= 0) break;
-    const entries = entriesOf(join(path, dir));
+    const entries = entriesOf(join(path, dir))?.filter((one) => isWanted(join(dir, one.name))) ?? null;
     if (entries === null) found.unreadable.push(dir);
     else if (rule.isDatabaseDirectory(entries.map((one) => one.name))) found.databases.push(dir);
     else {

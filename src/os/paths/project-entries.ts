@@ -106,7 +106,7 @@ export function fileOwnership(path: string): Pick<ProjectEntry, 'mode' | 'uid' |
   return facts?.isFile() === true ? { mode: facts.mode & 0o777, uid: facts.uid, gid: facts.gid } : null;
 }
 
-export function sha256Of(content: Uint8Array): string {
+export function sha256Of(content: Uint8Array | string): string {
   return createHash('sha256').update(content).digest('hex');
 }
 

@@ -1,5 +1,6 @@
 import * as git from '../../../api/git.ts';
 import { listPermits } from '../../../api/permits.ts';
+import { deployUpload, sendUploadFiles } from '../../../api/uploads.ts';
 import type { GitRun } from '../../../model/git.ts';
 import { ofProject, type Rule, rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
@@ -26,6 +27,8 @@ export const pipelineRules: readonly Rule[] = [
   ofProject(git.resumeGitSource),
   ofProject(git.cancelGitRuns),
   ofProject(git.readGitLog),
+  ofProject(deployUpload),
+  ofProject(sendUploadFiles),
 ];
 
 /** An error can quote the value of a variable. */

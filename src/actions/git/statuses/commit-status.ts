@@ -1,4 +1,4 @@
-import { type GitRun, isFinished, stateText } from '../../../model/git.ts';
+import { type GitRun, isFinished, isOfRepository, stateText } from '../../../model/git.ts';
 
 /** What a git host shows beside a commit. */
 export type CommitStatus = {
@@ -14,7 +14,10 @@ export type CommitStatus = {
 
 /** For each commit, the run that speaks for it. In and out: the newest first. */
 export function reportedRuns(runs: readonly GitRun[]): GitRun[] {
-  const byCommit = Map.groupBy(runs.filter(hasReachedCommit), (one) => one.commit);
+  const byCommit = Map.groupBy(
+    runs.filter(isOfRepository).filter(hasReachedCommit),
+    (one) => one.commit,
+  );
   return [...byCommit.values()].flatMap(
     (same) => same.find((one) => stateOf(one) !== 'stopped') ?? same[0] ?? [],
   );

@@ -22,6 +22,7 @@ import { spanText } from '../../print/human.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { type Columns, listText, type Row } from '../../print/rows.ts';
 import { declareSettings, putSource, queuedText } from './git-settings.ts';
+import { failureText, reportCancelled } from './run-end.ts';
 import { listRevisions } from '../../../api/projects.ts';
 
 const withFormat = (command: Command): Command => command.option(...formatFlag);
@@ -162,7 +163,7 @@ async function runs({ args: [project = ''], options }: Parsed, context: CliConte
     Run: String(run.number),
     State: stateText(run),
     Commit: run.commit?.slice(0, 12) ?? '',
-    Trigger: run.trigger,
+    Trigger: run.upload === undefined ? run.trigger : 'deploy',
     Created: `${spanText(context.nowMs() - run.createdMs)} ago`,
     Subject: plainLine(`${run.tag === undefined ? '' : `${run.tag}: `}${run.subject ?? ''}`),
     Error: plainLine(run.message?.split('\n')[0] ?? ''),
@@ -212,30 +213,13 @@ async function resume({ args: [project = ''] }: Parsed, context: CliContext): Pr
 
 async function cancel({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   const ended = await (await context.daemon()).call(cancelGitRuns, { project });
-  for (const run of ended.toReversed()) {
-    const lines = (run.message ?? '').split('\n').map(plainLine).join('\n');
-    await context.out.write(`Run ${run.number}: ${stateText(run)}${lines === '' ? '' : `: ${lines}`}\n`);
-  }
-  const deployed = ended.find((one) => one.state === 'deployed');
-  if (deployed === undefined) return;
-  throw new AppError({
-    code: 'DAEMON_GIT_FAILED',
-    message: `run ${deployed.number} was deployed before it could be cancelled`,
-    hint: `flotilla rollback -p ${project}`,
-  });
+  await reportCancelled(context, project, ended);
 }
 
 async function remove({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   await (await context.daemon()).call(removeGitSource, { project });
   await context.out.write(`${project}\n`);
 }
-
-const endTexts: Readonly<Record<string, string>> = {
-  superseded: 'was stopped for a newer commit',
-  paused: 'was stopped, because the repository is paused',
-  cancelled: 'was cancelled',
-  overruled: 'was overruled by another command',
-};
 
 async function printLog(
   context: CliContext,
@@ -250,7 +234,7 @@ async function printLog(
     if (input.follow && (state === 'failed' || state === 'superseded'))
       throw new AppError({
         code: 'DAEMON_GIT_FAILED',
-        message: `the run ${endTexts[stateText(event.run)] ?? 'has failed'}`,
+        message: `the run ${failureText(event.run)}`,
       });
     await context.err.write(
       `${await titleOf(context, input.project, event.run)}: ${stateText(event.run)}\n`,

@@ -136,7 +136,9 @@ function adviceOf(view: View, service: ServiceObject, update: ServiceUpdate): st
       ? 'flotilla service update'
       : `flotilla compose up${spec.build === undefined ? '' : ' --build'}`;
   const isOfPush = project?.release?.commit !== undefined && project.release.state === 'failed';
-  const again = isOfPush ? 'push a correction' : `correct the service and run \`${command}\` again`;
+  const again = isOfPush
+    ? 'push or deploy a correction'
+    : `correct the service and run \`${command}\` again`;
   if (!hasNewVersion(update) && update.heldBecause === undefined) return again;
   const isSlow =
     canResume(view, service, update) &&

@@ -1,0 +1,78 @@
+import {
+  flag,
+  integer,
+  listOf,
+  object,
+  oneOf,
+  optional,
+  text,
+  textLike,
+  type ValueOf,
+  variants,
+} from '../base/shape.ts';
+import { appOptions } from '../model/app-options.ts';
+import { gitRun } from '../model/git.ts';
+import { uploadEntry } from '../model/uploads.ts';
+import { registryLogin } from './image-transfers.ts';
+import { bytes, events, message, operation } from './operation.ts';
+
+const parameters = { project: text, id: textLike('32 hexadecimal digits', /^[0-9a-f]{32}$/) };
+
+export type UploadRequest = ValueOf<typeof uploadRequest>;
+const uploadRequest = object({
+  groups: listOf(textLike('a SHA-256', /^[0-9a-f]{64}$/)),
+  head: optional(
+    object({
+      commit: textLike('the hash of a commit', /^[0-9a-f]{40,64}$/),
+      subject: text,
+      author: text,
+      hasChanges: flag,
+    }),
+  ),
+  files: optional(listOf(text)),
+  profiles: optional(listOf(text)),
+  options: optional(appOptions),
+  logins: optional(listOf(registryLogin)),
+});
+
+export type UploadEvent = ValueOf<typeof uploadEvent>;
+const uploadEvent = variants('kind', {
+  queued: object({ kind: oneOf('queued'), run: integer, after: optional(integer) }),
+  group: object({ kind: oneOf('group'), number: integer, entries: listOf(uploadEntry) }),
+  'files-wanted': object({ kind: oneOf('files-wanted') }),
+  line: object({ kind: oneOf('line'), text }),
+  ended: object({
+    kind: oneOf('ended'),
+    run: gitRun,
+    revision: optional(integer),
+    urls: listOf(text),
+    ports: listOf(object({ service: text, port: integer })),
+  }),
+});
+
+export const deployUpload = operation({
+  method: 'PUT',
+  path: '/v1/projects/{project}/uploads/{id}',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    "Deploy the caller's files with the run of a push, and follow that run. The caller chooses `id`, and repeats " +
+    'the call if it breaks off. `groups`: the digests of the groups of files. Each `group` event lists what the ' +
+    'leader has of a group that differs, and `files-wanted` then asks for the difference',
+  parameters,
+  body: message(uploadRequest),
+  response: events(uploadEvent),
+});
+
+export const sendUploadFiles = operation({
+  method: 'POST',
+  path: '/v1/projects/{project}/uploads/{id}/files',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    'Send the files that a run has asked for. Inside gzip: a length of four bytes (big endian), so many bytes of ' +
+    'JSON with the names in `removed` and the entries in `written`, and the contents of those entries',
+  parameters,
+  body: bytes('application/gzip'),
+  response: message(object({})),
+});

@@ -1,0 +1,111 @@
+import { lstatSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { withParents } from '../../base/absolute-path.ts';
+import { AppError } from '../../base/app-error.ts';
+import { readBeginning } from '../files.ts';
+import { run } from '../spawn.ts';
+import { pathExistsSync } from '../sync-files.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Names relative to the directory. A tracked file may have been deleted. */
+export type CheckoutFiles = Readonly<Record<'tracked' | 'untracked', readonly string[]>>;
+
+/** The commit of a checkout. `hasChanges`: a tracked file differs from it. */
+export type Head = Readonly<Record<'commit' | 'author' | 'subject', string>> & {
+  readonly hasChanges: boolean;
+};
+
+const lfsPointer = 'version https://git-lfs.github.com/spec/v1\n';
+
+/**
+ * Lists the files of a directory that Git doesn't ignore, with those of its submodules. null: it has neither a
+ * repository nor a `.gitignore`. Errors: CLI_CHECKOUT if Git fails, or if the checkout lacks files of its commit.
+ */
+export async function unignoredFiles(dir: string, env: Environment): Promise<CheckoutFiles | null> {
+  if (hasRepository(dir)) return listFiles(dir, env, []);
+  if (!pathExistsSync(join(dir, '.gitignore'))) return null;
+  // Git only reads `.gitignore` for a repository, so it gets an empty one elsewhere.
+  const gitDir = mkdtempSync(join(tmpdir(), 'flotilla-git-'));
+  try {
+    await git(dir, env, ['init', '--quiet', '--bare', '--template=', gitDir]);
+    return await listFiles(dir, env, [`--git-dir=${gitDir}`, '--work-tree=.']);
+  } finally {
+    rmSync(gitDir, { recursive: true, force: true });
+  }
+}
+
+/** null without a repository, and before its first commit. Errors: CLI_CHECKOUT. */
+export async function headOf(dir: string, env: Environment): Promise<Head | null> {
+  if (!hasRepository(dir)) return null;
+  const format = ['--no-show-signature', '--format=%H%n%an%n%s'];
+  const [shown, edits] = await Promise.all([
+    git(dir, env, ['log', '-1', '--ignore-missing', ...format, 'HEAD', '--']),
+    git(dir, env, ['--no-optional-locks', 'status', '--porcelain', '--untracked-files=no', '--', '.']),
+  ]);
+  const [commit = '', author = '', subject = ''] = shown.split('\n');
+  return commit === '' ? null : { commit, author, subject, hasChanges: edits !== '' };
+}
+
+function hasRepository(dir: string): boolean {
+  return withParents(realpathSync(dir)).some((one) => pathExistsSync(`${one}/.git`));
+}
+
+async function listFiles(
+  dir: string,
+  env: Environment,
+  flags: readonly string[],
+): Promise<CheckoutFiles> {
+  const list = async (...words: readonly string[]): Promise<string[]> =>
+    (await git(dir, env, [...flags, 'ls-files', '-z', ...words])).split('\0').slice(0, -1);
+  const found = { tracked: [] as string[], untracked: [] as string[] };
+  // A line is `? NAME`, or `TAG MODE OBJECT STAGE<tab>NAME`. Source: git-ls-files(1).
+  for (const line of await list('-t', '--stage', '--others', '--exclude-standard')) {
+    const isTracked = !line.startsWith('?');
+    const name = line.slice(isTracked ? line.indexOf('\t') + 1 : 2);
+    if (line.startsWith('M')) throw incomplete(`${name} has a merge conflict`, 'resolve it: git status');
+    if (line.startsWith('S') && lstatSync(join(dir, name), { throwIfNoEntry: false }) === undefined)
+      throw incomplete(`this sparse checkout lacks ${name}`, 'git sparse-checkout disable');
+    if (isTracked ? line.startsWith('160000', 2) : name.endsWith('/')) {
+      const inner = await listInnerRepository(join(dir, name), env);
+      for (const one of inner.tracked) found[isTracked ? 'tracked' : 'untracked'].push(join(name, one));
+      for (const one of inner.untracked) found.untracked.push(join(name, one));
+    } else found[isTracked ? 'tracked' : 'untracked'].push(name);
+  }
+  if (found.tracked.some((name) => name.endsWith('.gitattributes')))
+    for (const name of await list(':(attr:filter=lfs)')) await refusePointer(join(dir, name));
+  return found;
+}
+
+function listInnerRepository(dir: string, env: Environment): Promise<CheckoutFiles> {
+  if (pathExistsSync(join(dir, '.git'))) return listFiles(dir, env, []);
+  throw incomplete(`the submodule ${dir} is not checked out`, 'git submodule update --init --recursive');
+}
+
+async function refusePointer(path: string): Promise<void> {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
+  if (Buffer.from(await readBeginning(path, lfsPointer.length)).toString() === lfsPointer)
+    throw incomplete(`${path} only points to its content in Git LFS`, 'git lfs pull');
+}
+
+function incomplete(message: string, hint: string): AppError {
+  return new AppError({ code: 'CLI_CHECKOUT', message, hint });
+}
+
+/** Runs Git with the user's settings. A hook's variables would point it at another repository than that of `cwd`. */
+async function git(cwd: string, env: Environment, words: readonly string[]): Promise<string> {
+  const environment = Object.fromEntries(
+    Object.entries(env).flatMap(([name, value]) =>
+      value === undefined || /^GIT_(?!CONFIG|EXEC_PATH)/.test(name) ? [] : [[name, value]],
+    ),
+  );
+  const options = { cwd, environment, outputBytesMax: 256 * 1024 * 1024 };
+  const ran = await run(['git', '-c', 'core.fsmonitor=', ...words], options).catch(() => null);
+  if (ran?.code === 0 && !ran.isCut) return ran.stdout;
+  throw new AppError({
+    code: 'CLI_CHECKOUT',
+    message: `Git can't say which files of ${cwd} are ignored: ${ran?.stderr.trim() ?? 'it is not installed'}`,
+    hint: ran === null ? 'install Git' : 'this has to work there: git status',
+  });
+}
