@@ -65,7 +65,7 @@ test('the first deployment says what it lacks, and only an admin grants permits'
   });
   expect((await first.run('deploy --env-file .env')).output).toContain('add --grant');
   for (const line of ['deploy --grant', 'deploy -p other'])
-    expect((await world.run(line.split(' '), asPipeline())).stderr).toContain('DAEMON_FORBIDDEN');
+    expect((await world.run(line.split(' '), asPipeline())).stderr).toContain('DAEMON_NOT_PERMITTED');
   expect(await first.ok('deploy --grant')).toContain(
     'Deployed shop as revision 1\n  server:18455 (web)',
   );
