@@ -17,7 +17,7 @@ demo: setup      ## Run `setup`, start examples/fullstack and examples/links, an
 	scripts/demo.sh
 
 .PHONY: package
-package: build   ## Build Debian packages and tarballs in release/: [ARCH="amd64 arm64"]
+package: build   ## Build Debian packages, tarballs and the client's npm package in release/: [ARCH="amd64 arm64"]
 	node build/share.ts
 	packaging/build.sh release $(ARCH)
 

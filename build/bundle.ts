@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type OutputOptions, rolldown, type RolldownOutput } from 'rolldown';
+import { clientPackage } from './client-package.ts';
 import { licensesOf } from './licenses.ts';
 import { workerFiles } from '../src/os/worker-files.ts';
 import { replaceBuild } from './replace-build.ts';
@@ -37,6 +38,7 @@ export async function bundle(): Promise<void> {
     await buildUi(join(dir, 'ui'));
     const ofUi = readFileSync(join(dir, 'ui', 'licenses.md'), 'utf8');
     writeFileSync(join(dir, 'licenses.md'), `${licensesOf(bundledModules)}\n${ofUi}`);
+    writeFileSync(join(dir, 'client.tar.gz'), clientPackage(root, dir));
     replaceBuild(dir, dist);
   } finally {
     rmSync(dir, { recursive: true });
@@ -83,6 +85,8 @@ const groups = [
     name: 'diagnostics',
     test: /src\/(?:cli\/(?:project-diagnostics|follow-deploy)|base\/(?:boolean|cidr|cycles|nearest))\.ts$/,
   },
+  // `logs` and `exec` look for the link of a checkout, and read no compose file.
+  { name: 'checkouts', test: /src\/(?:spec\/discover|os\/compose-host)\.ts$/ },
   { name: 'project-files', test: /src\/cli\/compose\/settings\.ts$/ },
   { name: 'project', test: /src\/deploy\/load-project\.ts$/ },
 ];

@@ -1,6 +1,7 @@
 #!/bin/bash
-# build.sh DIR [amd64|arm64…]: makes the Debian package and the tarball of each architecture from dist/.
-#   PACKAGE_FORMATS (deb tar)   PACKAGE_LEVEL: of the compression, from 1 to 9 (6)
+# build.sh DIR [amd64|arm64…]: makes the Debian package and the tarball of each architecture from dist/, and the
+# npm package of the command alone.
+#   PACKAGE_FORMATS (deb tar client)   PACKAGE_LEVEL: of the compression, from 1 to 9 (6)
 set -euo pipefail
 . "${0%/*}/common.sh"
 umask 022
@@ -8,7 +9,7 @@ mkdir -p "$1"
 out=$(cd "$1" && pwd -P)
 shift
 [ $# -gt 0 ] || set -- amd64 arm64
-formats=${PACKAGE_FORMATS:-deb tar} level=${PACKAGE_LEVEL:-6}
+formats=${PACKAGE_FORMATS:-deb tar client} level=${PACKAGE_LEVEL:-6}
 node=$("$home/packaging/find-node.sh")
 version=$("$node" -p 'require(process.argv[1]).version' "$home/package.json")
 # The same commit gives the same files.
@@ -50,6 +51,10 @@ make_deb() {
   echo "$file"
 }
 
+if [[ " $formats " == *" client "* ]]; then
+  cp "$home/dist/client.tar.gz" "$out/flotilla-client-$version.tgz"
+  echo "$out/flotilla-client-$version.tgz"
+fi
 for arch in "$@"; do
   case $arch in
     amd64) cpu=x64 ;;
@@ -67,7 +72,8 @@ for arch in "$@"; do
     case $format in
       tar) make_tarball ;;
       deb) make_deb ;;
-      *) fail "PACKAGE_FORMATS takes deb and tar, not $format" ;;
+      client) ;;
+      *) fail "PACKAGE_FORMATS takes deb, tar and client, not $format" ;;
     esac
   done
 done

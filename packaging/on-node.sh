@@ -2,6 +2,7 @@
 # Installs the package that over-ssh.sh has put beside it, and removes that directory. The files beside it say what for:
 #   to upgrade a node: NODE_ID, and NODE_UNLOCK_KEY for a manager with autolock
 #   to add a node:     NODE_TOKEN, NODE_MANAGER, and optionally NODE_ADDRESS and the package's NODE_VERSION
+#   to set up a server: NODE_SETUP, and the package's NODE_VERSION, or `keep` if the server has Flotilla
 set -eu
 here=${0%/*}
 case $here in /var/tmp/flotilla.*) ;; *) echo "only over-ssh.sh runs this" >&2 && exit 1 ;; esac
@@ -27,11 +28,23 @@ join_with() {
   echo "$(uname -n): trying the address that this login comes from, $seen" >&2
   join_at "$1" "$seen"
 }
+# Prints what `doctor` finds wanting, and fails if a requirement is missing.
+check_with() {
+  "$1" info >/dev/null || true
+  report=$("$1" doctor) && status=0 || status=$?
+  printf '%s\n' "$report" | grep -v '^✔' || true
+  return $status
+}
 
 # sudo drops the variables of ssh, so the address is passed on as an argument.
 origin=${1:-${SSH_CONNECTION:-}}
 origin=${origin%% *}
 if [ "$(id -u)" != 0 ]; then
+  # A member of the group needs no sudo for a server that is set up.
+  if [ -e "$here/keep" ] && id -nG | tr ' ' '\n' | grep -qx flotilla; then
+    check_with flotilla
+    exit
+  fi
   command -v sudo >/dev/null || fail "log in as root, or install sudo"
   sudo sh "$0" "$origin"
   exit
@@ -42,6 +55,11 @@ cd /
 if [ -s "$here/NODE_ID" ]; then
   id=$(flotilla info --format '{{.Swarm.NodeID}}') || fail "Flotilla does not answer here"
   [ "$id" = "$(cat "$here/NODE_ID")" ] || fail "this machine is not node $(cat "$here/NODE_ID")"
+elif [ -s "$here/NODE_SETUP" ]; then
+  case $(flotilla info --format '{{.Swarm.LocalNodeState}} {{.ServerVersion}}' 2>/dev/null || true) in
+    '' | inactive* | *" $(cat "$here/NODE_VERSION")") ;;
+    *) [ -e "$here/keep" ] || fail "this machine is part of a swarm, whose nodes are upgraded in order: flotilla swarm upgrade PACKAGE" ;;
+  esac
 elif command -v flotilla >/dev/null; then
   state=$(flotilla info --format '{{.Swarm.LocalNodeState}}') || fail "Flotilla is installed here, but does not answer"
   if [ "$state" != inactive ]; then
@@ -55,7 +73,11 @@ elif command -v flotilla >/dev/null; then
 fi
 
 flotilla=/opt/flotilla/bin/flotilla
-if [ -e "$here/flotilla.deb" ]; then
+if [ -e "$here/keep" ]; then
+  flotilla=flotilla
+  # This completes an installation that was interrupted. The check below reports what is still missing.
+  flotilla doctor --fix >/dev/null || true
+elif [ -e "$here/flotilla.deb" ]; then
   command -v apt-get >/dev/null || fail "this machine has no apt-get; use the tarball"
   flotilla=/usr/bin/flotilla
   export DEBIAN_FRONTEND=noninteractive
@@ -75,7 +97,13 @@ else
   "$unpacked/packaging/install.sh"
 fi
 
-if [ -s "$here/NODE_TOKEN" ]; then
+if [ -s "$here/NODE_SETUP" ]; then
+  if [ "${SUDO_USER:-root}" != root ]; then
+    usermod -aG flotilla "$SUDO_USER"
+    echo "$SUDO_USER is now in the group flotilla, which is equivalent to root."
+  fi
+  check_with $flotilla
+elif [ -s "$here/NODE_TOKEN" ]; then
   join_with $flotilla
 elif [ -s "$here/NODE_UNLOCK_KEY" ]; then
   $flotilla swarm unlock <"$here/NODE_UNLOCK_KEY"

@@ -1,7 +1,8 @@
 #!/bin/sh
-# For `flotilla node add` and `flotilla swarm upgrade`: runs on-node.sh as root on a machine.
+# For `flotilla setup`, `node add` and `swarm upgrade`: runs on-node.sh as root on a machine.
 #   over-ssh.sh DESTINATION PACKAGE [OPTION OF SSH…]
-# An empty DESTINATION is this machine, an empty PACKAGE a copy of this installation; with `--check`, it only logs in.
+# An empty DESTINATION is this machine, an empty PACKAGE a copy of this installation; with `--check`, it only logs in,
+# and with `--keep`, it sends no package.
 # The variables NODE_… of on-node.sh travel as files, so that no command line shows them and no shell interprets them.
 set -eu
 . "${0%/*}/common.sh"
@@ -14,12 +15,13 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
 cp "$home/packaging/on-node.sh" "$work"
-for name in NODE_ID NODE_UNLOCK_KEY NODE_TOKEN NODE_MANAGER NODE_ADDRESS NODE_VERSION; do
+for name in NODE_ID NODE_UNLOCK_KEY NODE_TOKEN NODE_MANAGER NODE_ADDRESS NODE_VERSION NODE_SETUP; do
   printenv $name >"$work/$name" || true
   unset $name
 done
 case $package in
   '') "$home/packaging/stage.sh" "$work/copy" ;;
+  --keep) : >"$work/keep" ;;
   *.deb) cp "$package" "$work/flotilla.deb" ;;
   *) cp "$package" "$work/flotilla.tar.gz" ;;
 esac

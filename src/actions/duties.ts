@@ -14,6 +14,7 @@ import { historyDuty } from './history/actions.ts';
 import { standbyNodes } from './standby/actions.ts';
 import { isUnsettled } from '../model/access/ownership.ts';
 import { ownerRecorder } from './access/owners.ts';
+import { removalRecords } from '../model/removed-applications.ts';
 
 /** The leader's work that needs actions. */
 export function dutiesOf(
@@ -51,6 +52,10 @@ export function dutiesOf(
       isNeeded: (objects) =>
         objects.some((one) => one.kind === 'volume' && keptUntilMs(one) !== undefined),
       load: async () => [(await import('./volume-data/put-back.ts')).expiredVolumes(context)],
+    },
+    removedApplications: {
+      isNeeded: (objects) => hasRecordOf(objects, removalRecords),
+      load: async () => [(await import('./projects/removal/expiry.ts')).expiredApplications(context)],
     },
     owners: {
       isNeeded: (objects, { tables: { volume, network, secret, config } }) =>

@@ -21,7 +21,7 @@ export const webActions: readonly Action[] = [
       throw new AppError({
         code: 'DAEMON_NOT_PERMITTED',
         message: "sign-in links are only created on the node's own socket",
-        hint: 'flotilla ui',
+        hint: 'open this address in a browser, and sign in with your access token',
       });
     return daemon.createUiLink(token, warn);
   }),

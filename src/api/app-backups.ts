@@ -64,6 +64,7 @@ const projectBackup = named(
 export const listProjectBackups = operation({
   method: 'POST',
   path: '/v1/projects/{project}/list-backups',
+  isQuery: true,
   permission: 'change',
   runsOn: 'leader',
   summary:

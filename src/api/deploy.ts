@@ -65,6 +65,7 @@ export const updateService = operation({
 export const planProject = operation({
   method: 'POST',
   path: '/v1/projects/{project}/plan',
+  isQuery: true,
   // As for a deployment: the plan tells whether a secret in the request is the one in use.
   permission: 'change',
   runsOn: 'leader',

@@ -7,6 +7,7 @@ import { message, operation } from './operation.ts';
 export const listSignatures = operation({
   method: 'POST',
   path: '/v1/registry/signatures/list',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary:

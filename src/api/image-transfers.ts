@@ -215,6 +215,7 @@ export const pruneImages = operation({
 export const checkLogin = operation({
   method: 'POST',
   path: '/v1/registry-login',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary: 'Check credentials with their registry',
@@ -225,6 +226,7 @@ export const checkLogin = operation({
 export const inspectRemoteImage = operation({
   method: 'POST',
   path: '/v1/registry/manifest',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary:
@@ -244,6 +246,7 @@ export const inspectRemoteImage = operation({
 export const listImageTags = operation({
   method: 'POST',
   path: '/v1/registry/tags',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary: 'List the tags that a repository has in its registry',
@@ -254,6 +257,7 @@ export const listImageTags = operation({
 export const searchImages = operation({
   method: 'POST',
   path: '/v1/registry/search',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary:

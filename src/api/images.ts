@@ -114,6 +114,7 @@ export const pullImages = operation({
 export const pinServiceImages = operation({
   method: 'POST',
   path: '/v1/images/pin',
+  isQuery: true,
   permission: 'read',
   runsOn: 'here',
   summary: 'Resolve the images of services to their current digests in the registries',

@@ -208,6 +208,7 @@ export const listNetworkOverlaps = operation({
 export const listTrafficProblems = operation({
   method: 'POST',
   path: '/v1/traffic-problems',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   isBrief: true,
@@ -224,6 +225,7 @@ export const listTrafficProblems = operation({
 export const checkNodeNetwork = operation({
   method: 'POST',
   path: '/v1/network-check',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary: "Test this node's container network with packets between throwaway namespaces",

@@ -30,6 +30,8 @@ export type Operation<
   readonly newKeys: 'refused' | 'dropped';
   /** A worker can make the leader call it on that worker, so the leader only reads a small response. */
   readonly isBrief: boolean;
+  /** It changes nothing, although its method is not GET. */
+  readonly isQuery?: true;
 };
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -88,7 +90,7 @@ const nothing: Nothing = { kind: 'nothing' };
 const defaults = { parameters: {}, body: nothing, callers: 'users', newKeys: 'refused', isBrief: false };
 
 type Declaration<P, B, A> = Pick<Operation, 'method' | 'path' | 'permission' | 'runsOn' | 'summary'> &
-  Partial<Pick<Operation, 'callers' | 'newKeys' | 'isBrief'>> & {
+  Partial<Pick<Operation, 'callers' | 'newKeys' | 'isBrief' | 'isQuery'>> & {
     readonly parameters?: P;
     readonly body?: B;
     readonly response: A;

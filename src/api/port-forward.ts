@@ -4,6 +4,7 @@ import { connection, operation } from './operation.ts';
 export const connectToPort = operation({
   method: 'POST',
   path: '/v1/containers/{name}/ports/{port}',
+  isQuery: true,
   permission: 'change',
   runsOn: 'containerNode',
   summary:

@@ -50,6 +50,7 @@ export const sendProjectFiles = operation({
 export const compareProjectFiles = operation({
   ...offered,
   path: '/v1/projects/{project}/files/comparison',
+  isQuery: true,
   summary: 'Show what sending these files would change. This needs no contents',
 });
 
@@ -140,6 +141,7 @@ const onNode = { ...ofProject, permission: 'admin', callers: 'managers', runsOn:
 export const findMissingFileContents = operation({
   ...ofProject,
   path: '/v1/projects/{project}/files/missing-contents',
+  isQuery: true,
   permission: 'change',
   runsOn: 'leader',
   summary:

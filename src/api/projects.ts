@@ -95,7 +95,7 @@ const revision = named(
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
     'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
     '`upload`: `flotilla deploy` has sent that `commit`, uncommitted `changes` to it, or a `directory` without Git. ' +
-    '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. ' +
+    '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. `dataRestores`: later restores of its data. ' +
     '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision. ' +
     '`hasNewCode` and `newSettings` compare it with the last revision that has run before it.',
   object({
@@ -111,6 +111,7 @@ const revision = named(
     upload: optional(oneOf(...uploadKinds)),
     restores: optional(integer),
     restoredFrom: optional(text),
+    dataRestores: optional(listOf(object({ timeMs: number, from: text }))),
     adoptedFrom: optional(texts),
     failedService: optional(text),
     hasNewCode: optional(flag),
@@ -137,7 +138,7 @@ export const inspectDeployment = operation({
   runsOn: 'leader',
   summary: 'Show the log of the last deployment of a revision, and what a rollback to it would warn of',
   parameters: { ...project, revision: integer },
-  response: message(object({ log: texts, rollbackWarnings: texts })),
+  response: message(object({ log: texts, rollbackWarnings: texts, failedOutput: optional(texts) })),
 });
 
 export type ServiceExplanation = ValueOf<typeof serviceExplanation>;
@@ -235,6 +236,30 @@ export const downProject = operation({
       dryRun,
     }),
   ),
+  response: events(changeEvent),
+});
+
+export type Belonging = ValueOf<typeof belonging>;
+const belonging = object({ kind: text, names: texts, isKept: flag });
+
+export const listBelongings = operation({
+  method: 'GET',
+  path: '/v1/projects/{project}/belongings',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'List all that an application has, or has left. `isKept`: its removal keeps this for a week',
+  parameters: project,
+  response: message(listOf(belonging)),
+});
+
+export const removeApplication = operation({
+  method: 'DELETE',
+  path: '/v1/projects/{project}/belongings',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'Remove an application with all that it has left, and keep its data for a week. It can be repeated',
+  parameters: project,
   response: events(changeEvent),
 });
 

@@ -43,6 +43,7 @@ export const readVariables = operation({
   // NOTE: a manager would answer a GET itself if the leader is too old. That leader can't keep a source either.
   method: 'POST',
   path: '/v1/projects/{project}/variables/values',
+  isQuery: true,
   permission: 'change',
   runsOn: 'leader',
   summary: 'Read the variables of an application with the values of its secrets, for a deployment',

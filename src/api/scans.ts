@@ -32,6 +32,7 @@ const scanReport = named(
 export const scanImage = operation({
   method: 'POST',
   path: '/v1/scans/image',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary:
@@ -44,6 +45,7 @@ export const scanImage = operation({
 export const imageSbom = operation({
   method: 'POST',
   path: '/v1/scans/sbom',
+  isQuery: true,
   permission: 'change',
   runsOn: 'here',
   summary:

@@ -175,6 +175,7 @@ export const putBackupStorage = operation({
 export const testBackupStorage = operation({
   method: 'POST',
   path: '/v1/backup-storages/{name}/test',
+  isQuery: true,
   permission: 'admin',
   runsOn: 'leader',
   summary: 'Check that the leader can open a storage, and write to it',

@@ -92,6 +92,7 @@ export const inspectExec = operation({
 export const resizeExec = operation({
   method: 'POST',
   path: '/v1/containers/{name}/execs/{exec}/resize',
+  isQuery: true,
   permission: 'change',
   runsOn: 'containerNode',
   summary: 'Set the size of the terminal of a prepared command',
@@ -102,6 +103,7 @@ export const resizeExec = operation({
 export const resizeContainer = operation({
   method: 'POST',
   path: '/v1/containers/{name}/resize',
+  isQuery: true,
   permission: 'change',
   runsOn: 'containerNode',
   summary: 'Set the size of the terminal of a running container',

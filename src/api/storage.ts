@@ -58,6 +58,7 @@ export const downloadFromVolume = operation({
 export const listVolumeSnapshots = operation({
   method: 'POST',
   path: '/v1/volumes/{name}/list-snapshots',
+  isQuery: true,
   permission: 'admin',
   runsOn: 'manager',
   summary:

@@ -18,6 +18,7 @@ import { type Settings, updateParameters, updateSummary } from '../model/kept-se
 export const createUiLink = operation({
   method: 'POST',
   path: '/v1/ui/links',
+  isQuery: true,
   permission: 'read',
   runsOn: 'thisManager',
   summary:
@@ -134,3 +135,6 @@ export const sessionShape = object({
 
 /** See wire/proxy-passage.ts. */
 export const passagePath = '/v1/passage';
+
+/** Where the web listeners offer the npm package of the command. */
+export const clientPath = '/client.tgz';

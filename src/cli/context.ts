@@ -3,7 +3,10 @@ import type { AppError } from '../base/app-error.ts';
 import type { SwitchedConnection } from '../wire/http-client.ts';
 
 /** Calls the daemon. */
-export type ApiClient = Client<SwitchedConnection>;
+export type ApiClient = Client<SwitchedConnection> & {
+  /** Only for another machine. `announce` names it and an application, which the first change does by itself. */
+  readonly machine?: { readonly title: string; readonly announce: (project: string) => void };
+};
 
 /** What a command needs from its process. Tests pass their own. */
 export type CliContext = {

@@ -16,6 +16,7 @@ import { unpackInto } from '../os/unpack-into.ts';
 import { absolutePath } from '../base/absolute-path.ts';
 import { usage } from './compose/options.ts';
 import type { ApiClient, CliContext } from './context.ts';
+import { refuseOnWindows } from '../os/desktop/windows.ts';
 
 /** `CONTAINER:PATH`, or a path on the host; '-' is standard input or output. */
 export type Place = { readonly container: string | null; readonly path: string };
@@ -36,6 +37,7 @@ export function copyPlaces(
   [from = '', to = '']: readonly string[],
   kind: 'container' | 'service',
 ): { readonly source: Place; readonly target: Place; readonly name: string } {
+  refuseOnWindows('copying files');
   const [source, target] = [placeOf(from), placeOf(to)];
   const name = source.container ?? target.container;
   if (name === null)

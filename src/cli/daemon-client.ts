@@ -2,7 +2,6 @@ import { createClient } from '../api/client.ts';
 import { ping } from '../api/ping.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { rootDirOf, runDirOf, socketPathOf } from '../base/daemon-dirs.ts';
-import { Secret } from '../base/secret.ts';
 import {
   daemonScript,
   isDaemonStarting,
@@ -11,24 +10,28 @@ import {
   startService,
 } from '../os/daemon-start.ts';
 import { isMac, whyLimaIsSilent } from '../os/desktop/lima.ts';
-import { packagingFile } from '../os/programs/packaging.ts';
+import { isClientOnly, packagingFile } from '../os/programs/packaging.ts';
 import { realClock } from '../os/real-clock.ts';
 import { isFirstBesideSystem, type LocalDaemon, localDaemon } from '../os/rootless/own-daemon.ts';
 import { pathExistsSync } from '../os/sync-files.ts';
 import { type HttpTransport, httpTransport } from '../wire/http-client.ts';
-import type { ApiClient } from './context.ts';
+import type { ApiClient, CliContext } from './context.ts';
 import { remoteOf } from './remote/contexts.ts';
 import { startOrJoin } from './start-or-join.ts';
+import { asUser } from './remote/as-user.ts';
+import { refuseOnWindows } from '../os/desktop/windows.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
+type Context = Pick<CliContext, 'env' | 'err' | 'messages'>;
 
 /** Like `connectOrStart`, but returns null instead of starting the daemon of this machine. */
 export async function connectIfRunning(
-  env: Env,
+  context: Context,
   warn: (warning: string) => void,
 ): Promise<ApiClient | null> {
+  const { env } = context;
   const isThere = remoteOf(env) !== null || (await connectLocally(env)) !== null;
-  return isThere ? connectOrStart(env, warn) : null;
+  return isThere ? connectOrStart(context, warn) : null;
 }
 
 /** The daemon of this machine, whichever context and access token are chosen. null: it is not running. */
@@ -42,20 +45,18 @@ export async function connectLocally(env: Env): Promise<ApiClient | null> {
  * which costs nothing if it is running. `warn` gets the daemon's warnings, of which several responses may have the
  * same.
  */
-export async function connectOrStart(env: Env, warn: (warning: string) => void): Promise<ApiClient> {
+export async function connectOrStart(
+  context: Context,
+  warn: (warning: string) => void,
+): Promise<ApiClient> {
+  const { env } = context;
   const remote = remoteOf(env);
-  if (remote === null) {
-    const local = localDaemon(env);
-    const client = startingClient(asUser(transportTo(local), env, warn), local, warn);
-    return { ...client, isStopped: !pathExistsSync(socketPathOf(local.env)) };
-  }
-  if (remote.address.startsWith('https://')) {
-    const { send, host } = await (await import('./remote/tls-transport.ts')).tlsTransport(remote);
-    return { ...createClient(asUser(send, env, warn)), remoteHost: host };
-  }
-  const target = (await import('./remote/address.ts')).sshTargetOf(remote.address, remote.origin);
-  const send = (await import('./remote/ssh-transport.ts')).sshTransport(target, env);
-  return { ...createClient(asUser(send, env, warn)), remoteHost: target.host };
+  if (remote !== null)
+    return (await import('./remote/remote-client.ts')).remoteClient(remote, context, warn);
+  refuseOnWindows('a command without an https:// context or DOCKER_HOST');
+  const local = localDaemon(env);
+  const client = startingClient(asUser(transportTo(local), env, warn), local, warn);
+  return { ...client, isStopped: !pathExistsSync(socketPathOf(local.env)) };
 }
 
 /** The user's daemon without root, whichever other one is chosen. In: the result of `ownDaemonEnv`. */
@@ -66,22 +67,6 @@ export function connectToOwn(env: Env): ApiClient {
 
 function transportTo({ env }: LocalDaemon): HttpTransport {
   return httpTransport({ socketPath: socketPathOf(env) });
-}
-
-export function asUser(send: HttpTransport, env: Env, warn: (warning: string) => void): HttpTransport {
-  const token = (env['FLOTILLA_ACCESS_TOKEN'] ?? '').trim();
-  if (/[^\w-]/.test(token))
-    throw new AppError({
-      code: 'TRUST_BAD_TOKEN',
-      message: 'FLOTILLA_ACCESS_TOKEN is not a valid access token',
-      hint: 'flotilla user create and flotilla swarm access-token print one',
-    });
-  const authorization = token === '' ? null : new Secret(token);
-  return async (request) => {
-    const response = await send({ ...request, authorization });
-    if (response.warning !== null) warn(response.warning);
-    return response;
-  };
 }
 
 function startingClient(
@@ -103,6 +88,12 @@ function startingClient(
         isAppError(error, 'WIRE_NO_DAEMON') ||
         (isAppError(error, 'WIRE_LOST') && request.method === 'GET');
       if (!isRepeatable || (isKnown && starting === undefined)) throw error;
+      if (isClientOnly() && !isMac())
+        throw new AppError({
+          code: 'CLI_DAEMON_NOT_STARTED',
+          message: 'this command has no server, and the client package runs no containers itself',
+          hint: 'name one of `flotilla context ls`: flotilla --context NAME …; or add one: flotilla setup USER@HOST',
+        });
       // Concurrent calls share one start.
       starting ??= local.isRootless ? startOwn(client, local.env, warn) : start(client, local.env);
       await starting;

@@ -31,7 +31,7 @@ export function readDockerConfig(env: Env): DockerConfig {
 
 export function dockerConfigPath(env: Env): string {
   const dir = env['DOCKER_CONFIG'] ?? '';
-  return `${dir === '' ? `${env['HOME'] ?? ''}/.docker` : dir}/config.json`;
+  return `${dir === '' ? `${env['HOME'] ?? env['USERPROFILE'] ?? ''}/.docker` : dir}/config.json`;
 }
 
 const proxyKeys = {

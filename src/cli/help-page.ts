@@ -3,9 +3,9 @@ import type { Subcommands } from './define-group.ts';
 
 /** The commands under each heading, in this order. A command that is in no group is listed last. */
 const groups: Readonly<Record<string, string>> = {
-  'Common commands': 'compose init status ps logs exec run build why ui',
+  'Common commands': 'compose init setup deploy rollback status ps logs exec run build why ui',
   Applications:
-    'stack service job env secret config database override ingress git backup notify silence import-docker',
+    'app stack service job env secret config database override domain ingress git backup notify silence import-docker',
   Cluster: 'swarm node context user permit audit store',
   Containers:
     'container create start stop restart kill pause unpause rm inspect stats top port port-forward ' +
@@ -19,8 +19,44 @@ const groups: Readonly<Record<string, string>> = {
 const asInDocker: readonly string[] = ['Containers', 'Images'];
 const namesPerLine = 11;
 
+/** The everyday commands, each with its usual arguments. They fill one screen of 24 lines and 80 columns. */
+const everyday: readonly (readonly [call: string, about: string])[] = [
+  ['init', 'Write a compose file for this project'],
+  ['setup USER@HOST', 'Install Flotilla on a server, over ssh'],
+  ['deploy', 'Deploy this directory'],
+  ['status', 'Show the applications, and what is wrong'],
+  ['logs [-f] [SERVICE]', 'Show the logs'],
+  ['exec SERVICE COMMAND', 'Run a command in a service'],
+  ['restart [SERVICE]', 'Restart the application, or a service'],
+  ['rollback [REVISION]', 'Return to the former code'],
+  ['app history|stop|start|rm', 'List its revisions, stop it, or remove it'],
+  ['env ls|set|rm|apply', 'Store variables (KEY=VALUE), then apply them'],
+  ['domain ls|add|rm', 'Manage domains, with HTTPS'],
+  ['database add|rm', 'Add or remove postgres, mariadb or redis'],
+  ['backup schedule|create|restore', 'Manage backups; `backup snapshots` lists them'],
+  ['git add URL', 'Deploy each push to a repository'],
+  ['node ls|add', 'Manage the servers of a cluster'],
+  ['user ls|invite|rm', 'Manage your team'],
+  ['ui', 'Open the web UI'],
+  ['compose up|down|…', 'Run Compose applications, as with Docker'],
+];
+
 /** What `flotilla --help` prints. */
-export function helpPage(root: Command, commands: Subcommands): string {
+export function helpPage(root: Command): string {
+  const width = Math.max(...everyday.map(([call]) => call.length)) + 2;
+  return [
+    `Usage: ${root.name()} ${root.usage()}`,
+    '',
+    ...everyday.map(([call, about]) => `  ${call.padEnd(width)}${about}`),
+    '',
+    'Commands work on the application of this directory, or on that of -p NAME.',
+    'More: `flotilla COMMAND --help`, and `flotilla help --all` for all commands.',
+    '',
+  ].join('\n');
+}
+
+/** What `flotilla help --all` prints. */
+export function fullHelpPage(root: Command, commands: Subcommands): string {
   const names = Object.keys(commands);
   const grouped = Object.entries(groups).map(([heading, text]) => ({
     heading,

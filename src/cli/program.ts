@@ -6,7 +6,8 @@ import { withSubcommands } from './define-group.ts';
 import { commands } from './top-commands.ts';
 import { declareRefused } from './refuse-flags.ts';
 import { notYet, unknownCommand } from './unknown-command.ts';
-import { helpPage } from './help-page.ts';
+import { fullHelpPage, helpPage } from './help-page.ts';
+import { refuseOnWindows } from '../os/desktop/windows.ts';
 
 /** `flotilla` itself: Docker's options before the command, and the command. */
 export const program: Definition = {
@@ -19,6 +20,15 @@ const variables = { config: 'DOCKER_CONFIG', context: 'DOCKER_CONTEXT', host: 'D
 
 /** These work on the files of this machine, whichever context is chosen. */
 const localCommands: readonly string[] = ['doctor', 'rootless', 'store'];
+
+/** In a linked checkout, these go to its server. Docker's commands, such as `compose` and `ps`, don't. */
+const linkedCommands: readonly string[] = [
+  ...['app', 'audit', 'backup', 'database', 'domain', 'env', 'git', 'ingress', 'job', 'node', 'notify'],
+  ...['override', 'permit', 'silence', 'status', 'ui', 'user', 'why'],
+];
+
+/** These need the file modes or the programs of Linux or macOS from their beginning. */
+const unixCommands: readonly string[] = [...localCommands, 'build', 'deploy', 'setup'];
 
 const withoutTls = 'other machines are reached over SSH: use -H ssh://USER@HOST';
 const refused = {
@@ -39,7 +49,7 @@ function declared(): Command {
     .option('-H, --host <address>', 'The machine to use, as ssh://USER@HOST, like DOCKER_HOST')
     .option('-l, --log-level <level>', 'Has no effect: the command has no log of its own')
     .option('-v, --version', 'Print the version')
-    .configureHelp({ formatHelp: (root) => helpPage(root, commands) })
+    .configureHelp({ formatHelp: helpPage })
     .showSuggestionAfterError(false)
     .passThroughOptions()
     .allowExcessArguments();
@@ -47,6 +57,9 @@ function declared(): Command {
 
 async function run(args: readonly string[], context: CliContext): Promise<void> {
   const root = declared();
+  // Scripts search Docker's help for its commands.
+  if (context.isCalledDocker === true)
+    root.configureHelp({ formatHelp: () => fullHelpPage(root, commands) });
   if (args[0] === '__complete')
     return (await import('./completion/complete.ts')).complete(
       args.slice(1),
@@ -58,13 +71,20 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
     return context.out.write(`${(await import('./as-docker.ts')).versionLine(context)}\n`);
   applyOptions(options);
   const [name, ...rest] = words;
+  if (name === 'help' && ['--all', '-a'].includes(rest.join(' ')))
+    return context.out.write(fullHelpPage(root, commands));
   if (name === 'help') return run([...rest, '--help'], context);
-  if (name === undefined) return context.out.write(helpPage(root, commands));
+  if (name === undefined) return context.out.write(root.helpInformation());
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined)
     throw unknownCommand('flotilla', name, { known: Object.keys(commands), refused: notYet, rest });
   if (localCommands.includes(name))
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
+  if (!rest.includes('--help')) {
+    if (unixCommands.includes(name)) refuseOnWindows(`\`flotilla ${name}\``);
+    if (linkedCommands.includes(name) && context.isCalledDocker !== true)
+      (await import('./application/links.ts')).followLink(context);
+  }
   context.commandName = name === 'container' ? rest[0] : name;
   try {
     await (await command.load()).run(rest, context);

@@ -73,15 +73,15 @@ function makeContext(out: Output, err: Output): CliContext {
     if (!warned.has(warning)) err.write(`WARN ${plainText(warning)}\n`);
     warned.add(warning);
   };
-  return {
+  const context: CliContext = {
     env: process.env,
     cwd: process.cwd(),
     out,
     err,
-    daemon: async () => (await import('./daemon-client.ts')).connectOrStart(process.env, warnOnce),
+    daemon: async () => (await import('./daemon-client.ts')).connectOrStart(context, warnOnce),
     daemonIfRunning: async (which) => {
       const { connectIfRunning, connectLocally } = await import('./daemon-client.ts');
-      return which === 'local' ? connectLocally(process.env) : connectIfRunning(process.env, warnOnce);
+      return which === 'local' ? connectLocally(process.env) : connectIfRunning(context, warnOnce);
     },
     onInterrupt: (listener) => {
       process.on('SIGINT', listener);
@@ -98,6 +98,7 @@ function makeContext(out: Output, err: Output): CliContext {
     nowMs: () => Date.now(),
     messages: { isJson: false, isColoured: err.isTty && (process.env['NO_COLOR'] ?? '') === '' },
   };
+  return context;
 }
 
 /** `written` resolves once all output is flushed. */

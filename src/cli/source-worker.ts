@@ -6,7 +6,7 @@ import { socketPathOf } from '../base/daemon-dirs.ts';
 import { deploySourceJob, type SourceJob } from '../deploy/deploy-source.ts';
 import { serveParent } from '../os/node-child.ts';
 import { httpTransport } from '../wire/http-client.ts';
-import { asUser } from './daemon-client.ts';
+import { asUser } from './remote/as-user.ts';
 import { loginsOf } from './registry-logins.ts';
 import type { RegistryLogin } from '../api/image-transfers.ts';
 import type { Logins } from '../deploy/access.ts';

@@ -6,6 +6,10 @@ export const commands: Subcommands = {
     summary: 'Run Compose applications',
     load: async () => (await import('./compose/program.ts')).composeCommand,
   },
+  setup: {
+    summary: 'Install Flotilla on a server over ssh, and link this checkout to it',
+    load: async () => (await import('./commands/remote/setup.ts')).setupCommand,
+  },
   init: {
     summary: 'Write a compose file for the project in this directory',
     load: async () => (await import('./commands/init.ts')).initCommand,
@@ -24,7 +28,7 @@ export const commands: Subcommands = {
   },
   ps: { summary: 'List containers', load: async () => (await import('./commands/ps.ts')).psCommand },
   logs: {
-    summary: 'Fetch the logs of a container',
+    summary: 'Show the logs of an application, a service or a container',
     load: async () => (await import('./commands/logs.ts')).logsCommand,
   },
   exec: {
@@ -115,9 +119,17 @@ export const commands: Subcommands = {
     summary: 'Change the limits and the restart policy of containers',
     load: async () => (await import('./commands/update.ts')).updateCommand,
   },
+  app: {
+    summary: 'Show the history of an application, stop it, or remove it',
+    load: async () => (await import('./commands/app.ts')).appCommand,
+  },
+  domain: {
+    summary: 'Manage domains, with their routes and certificates',
+    load: async () => (await import('./commands/ingress/ingress.ts')).ingressCommand('domain'),
+  },
   ingress: {
-    summary: 'Show the routes from host names to services',
-    load: async () => (await import('./commands/ingress/ingress.ts')).ingressCommand,
+    summary: 'The same as `domain`',
+    load: async () => (await import('./commands/ingress/ingress.ts')).ingressCommand('ingress'),
   },
   status: {
     summary: 'Show the applications and all that is wrong',
@@ -140,7 +152,7 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/job.ts')).jobCommand,
   },
   backup: {
-    summary: 'Manage scheduled backups and their storage',
+    summary: 'Schedule, make and restore backups',
     load: async () => (await import('./commands/backups/backup.ts')).backupCommand,
   },
   inspect: {

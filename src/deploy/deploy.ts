@@ -59,8 +59,9 @@ export async function* deployLoaded(
   if (Object.keys(project.services).length === 0 && options.goal !== 'created')
     throw nothingSelected(disabledServices);
   refuseManualJobs(project, deployment.services);
-  yield { kind: 'loaded', project };
   const { variables = {}, revision, texts, checkoutDir } = loaded.source;
+  const files = [...loaded.deployment.configFiles, ...loaded.found.envFiles];
+  yield { kind: 'loaded', project, files: revision === undefined ? files : [] };
   // A committed `.env` has defaults, which are meant to be replaced.
   if (Object.keys(variables).length > 0 && (revision ?? texts ?? checkoutDir) === undefined)
     yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);

@@ -14,7 +14,8 @@ export type DeployEvent =
   | { readonly kind: 'generated'; readonly text: string }
   /** Warnings about the files. */
   | ({ readonly kind: 'diagnostics' } & FileDiagnostics)
-  | { readonly kind: 'loaded'; readonly project: Project }
+  /** `files`: the paths of its compose files and env files; none if it comes from a revision. */
+  | { readonly kind: 'loaded'; readonly project: Project; readonly files: readonly string[] }
   /** With a `question`, a user at a terminal gets the chance to stop the deployment. */
   | { readonly kind: 'warning'; readonly message: string; readonly question?: string }
   | BuildEvent

@@ -16,6 +16,8 @@ import type { Redeployed } from './revisions/redeploy.ts';
 import { hasPaths } from './revisions/keep-source.ts';
 import type { Delivery } from './mounts/delivery.ts';
 import { planWithLogins } from './older-leader.ts';
+import { refuseOnWindows } from '../os/desktop/windows.ts';
+import { isRelativeBind } from '../model/data/mount-kinds.ts';
 
 export type PrepareOptions = {
   readonly deployment: DeploymentOptions;
@@ -60,6 +62,8 @@ export async function* prepare(
       : client.remoteHost === undefined
         ? 'here'
         : 'remote';
+  if (Object.values(project.services).some((one) => one.volumes?.some(isRelativeBind)))
+    refuseOnWindows('mounting a path of this machine');
   // One node mounts the files where they are, unless a deployer's limits exclude them. Loading this takes milliseconds.
   const delivery =
     hasPaths(project) &&

@@ -1,8 +1,8 @@
 import { isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
-import type { DatabaseKind } from '../model/revisions/override.ts';
+import { type DatabaseKind, databaseNames } from '../model/revisions/override.ts';
 import { withAdditions } from '../spec/print/add-to-file.ts';
-import { databaseFile, databaseNames } from './databases.ts';
+import { databaseFile } from './databases.ts';
 import { nodeRecipe } from './node.ts';
 import { dockerfileRecipe } from './own-dockerfile.ts';
 import { pythonRecipe } from './python.ts';

@@ -42,6 +42,13 @@ export const features = {
     needs: 'managers',
     until: 'It is refused, because an older leader would deploy without it.',
   },
+  applicationRemoval: {
+    since: '0.6',
+    name: '`flotilla app rm`',
+    page: 'data.md#kept-volumes',
+    needs: 'all',
+    until: 'It is refused, because an older node may not keep the data.',
+  },
   failoverTimes: {
     since: '0.6',
     name: '`failover_after` in `x-standby`',

@@ -6,6 +6,7 @@ import type { TarEntry } from './tar-header.ts';
 import { treeFacts } from './tree-facts.ts';
 import type { NodeFacts, StampedFacts } from './tree-facts.ts';
 import { hasDescriptorPaths } from './paths/descriptor-paths.ts';
+import { refuseOnWindows } from './desktop/windows.ts';
 
 /** The size of a chunk, unless one entry needs more. */
 const chunkBytes = 256 * 1024;
@@ -42,6 +43,7 @@ export type PackOptions = {
  * Errors: those of the system, for unreadable files.
  */
 export function* packFolder(root: string, options: PackOptions): Generator<Uint8Array, void, undefined> {
+  refuseOnWindows('sending the files of a directory');
   const packer = new FolderPacker(root, options);
   yield* packer.contents();
   yield* packer.end();

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { plainEnvironment } from './spawn.ts';
+import { refuseOnWindows } from './desktop/windows.ts';
 
 /**
  * Switches a terminal to raw mode for input and output: the output of a program in another terminal already
@@ -8,6 +9,7 @@ import { plainEnvironment } from './spawn.ts';
  * if the descriptor is not a terminal.
  */
 export function rawTerminal(fd: number): () => void {
+  refuseOnWindows('a terminal in a container');
   const before = stty(fd, ['-g']);
   if (before === null) return () => undefined;
   stty(fd, ['raw', '-echo', '-echonl', '-iexten']);

@@ -47,6 +47,25 @@ export function readTextInside(root: Rootfs, path: string): string {
   }
 }
 
+/** The first bytes of an executable file, as many as the kernel reads for `#!`; null if there is no such file. */
+export function programHeadInside(root: Rootfs, path: string): string | null {
+  const found = openPath(root, path, openFlags.path);
+  if (found === null) return null;
+  try {
+    const facts = fstatSync(found);
+    if (!facts.isFile() || (facts.mode & 0o111) === 0) return null;
+    const fd = openSync(`/proc/self/fd/${found}`, constants.O_RDONLY | constants.O_NONBLOCK);
+    try {
+      const bytes = Buffer.alloc(256);
+      return bytes.toString('latin1', 0, readSync(fd, bytes));
+    } finally {
+      closeSync(fd);
+    }
+  } finally {
+    closeFd(found);
+  }
+}
+
 /** A file may grow while it is read, so the limit applies to what is read, not to the file's size. */
 function readBounded(path: string): string {
   const fd = openSync(path, constants.O_RDONLY);

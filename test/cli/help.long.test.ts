@@ -60,7 +60,7 @@ describe('help', () => {
 
   test('lists every command once, the common ones first', () => {
     expect(topLevel.slice(0, 8)).toEqual(expect.arrayContaining(['compose', 'ps', 'logs']));
-    const rows = [...cli('help').stdout.matchAll(/^ {2}([\w-]+(?:, [\w-]+)*)/gm)];
+    const rows = [...cli('help', '--all').stdout.matchAll(/^ {2}([\w-]+(?:, [\w-]+)*)/gm)];
     const listed = rows.flatMap((match) => match[1].split(', '));
     expect(listed.toSorted()).toEqual(Object.keys(commands).toSorted());
   });

@@ -16,6 +16,7 @@ import { daemonPlatform } from '../../src/deploy/build/host-platform.ts';
 import { browserCommand } from '../../src/os/programs/open-browser.ts';
 import { localDaemon } from '../../src/os/rootless/own-daemon.ts';
 import { pretendMac } from '../fakes/platform.ts';
+import type { CliContext } from '../../src/cli/context.ts';
 
 vi.mock('../../src/os/libc.ts', async (original) => {
   const native = () => expect.unreachable('macOS has no such system call');
@@ -32,7 +33,8 @@ beforeEach(() => {
 });
 
 const ofDaemon = { Version: programVersion, NodeVersion: '24', Arch: 'arm64', Os: 'linux' };
-const call = async () => (await connectOrStart(env, () => undefined)).call(version, {});
+const call = async () =>
+  (await connectOrStart({ env } as CliContext, () => undefined)).call(version, {});
 
 function createMachine() {
   mkdirSync(join(machineDir, 'sock'), { recursive: true });
@@ -47,7 +49,7 @@ async function listen(server) {
 
 test("the command uses Lima's socket as a local one, but asks it for the architecture", async () => {
   await listen(createServer((_, response) => response.end(JSON.stringify(ofDaemon))));
-  const client = await connectOrStart(env, () => undefined);
+  const client = await connectOrStart({ env } as CliContext, () => undefined);
   expect(client.remoteHost).toBeUndefined();
   expect(await daemonPlatform(client)).toMatchObject({ os: 'linux', architecture: 'arm64' });
 });

@@ -23,9 +23,12 @@ test.for([
 });
 
 test.for([
-  ['restore', ['shop'], '`flotilla compose -p shop restore`'],
-  ['restore', [], '`flotilla compose -p APP restore`'],
-  ['deploy', ['shop'], '`flotilla git sync shop`'],
+  ['restore', ['shop'], '`flotilla backup restore -p shop`'],
+  ['restore', [], '`flotilla backup restore`'],
+  ['apps', [], '`flotilla status`'],
+  ['db', [], '`flotilla database`'],
+  ['releases', [], '`flotilla app history`'],
+  ['prune', [], '`flotilla system prune`'],
 ] as const)('the unknown command %s %j names %s', ([name, rest, expected]) => {
   expect(unknownCommand('flotilla', name, { known: [], rest }).hint).toContain(expected);
 });

@@ -18,7 +18,7 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
+    all='package setup tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
@@ -181,6 +181,7 @@ for check in "${checks[@]}"; do
   cp --sparse=always "$disk" "$work/root.ext4" # each group starts with a new machine
   case $check in
     package) session 'the Debian package' package ;;
+    setup) session 'setup and deploy from a laptop' setup ;;
     tutorial) session 'the tutorial' tutorial ;;
     rootless) session 'without root' rootless ;;
     lima) lima ;;

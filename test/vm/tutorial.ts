@@ -46,7 +46,7 @@ execSync(
 
 // What a reader already has: a token, a configured git, and a curl that trusts the CA.
 mkdirSync('/home/laptop');
-writeFileSync('/root/token.txt', 'a-token\n');
+writeFileSync('/home/laptop/token.txt', 'a-token\n');
 writeFileSync('/home/laptop/.gitconfig', '[user]\nname = Team\nemail = team@example.com\n');
 writeFileSync('/home/laptop/.curlrc', 'cacert = /srv/internet/root.pem\n');
 

@@ -37,6 +37,7 @@ import { changeRecord, newSuffix } from './restore-record.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { claimedFor, type Target, targetsOf } from './targets.ts';
 import { absentVolumes } from '../data-steps/cluster-volumes.ts';
+import { noteRestore } from '../revisions/data-restores.ts';
 
 /** Where an application and its data come from. */
 export type RestoreSource = {
@@ -222,6 +223,7 @@ async function replace(restoring: Restoring): Promise<void> {
   ).markOutdated([...fetched.map(({ place }) => place.name), ...writtenBy(deployment.project).paths]);
   await context.records.edit((table) => {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
+    noteRestore(table, queries, { project, timeMs: context.clock.nowMs(), from: restoring.text });
     if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
     if (backup.options !== undefined && table.get(appOptionRecords, project) === null)

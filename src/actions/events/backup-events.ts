@@ -1,9 +1,23 @@
 import type { EventMessage } from '../../api/events.ts';
 import type { RecordObject } from '../../model/record.ts';
 import { type BackupRecord, backupRecords, lastResult } from '../../model/schedules/schedules.ts';
+import { isRecord } from '../../base/record.ts';
+import { restoreRecords } from '../../model/backups/records.ts';
 
-/** The event for a run of a backup schedule that has just ended. */
+/** The event for a run of a backup schedule, or a restore of an application, that has just ended. */
 export function backupEvents(before: RecordObject, after: RecordObject, timeMs: number): EventMessage[] {
+  if (after.collection === restoreRecords.name && isRestored(after) && !isRestored(before))
+    return [
+      {
+        timeMs,
+        type: 'volume',
+        action: 'restore',
+        id: after.key,
+        projectName: after.key,
+        serviceName: null,
+        attributes: {},
+      },
+    ];
   if (after.collection !== backupRecords.name) return [];
   // NOTE: `putRecord` has checked both values.
   const [{ runs: earlier }, { runs, plan }] = [
@@ -24,4 +38,8 @@ export function backupEvents(before: RecordObject, after: RecordObject, timeMs: 
       attributes: { schedule: after.key },
     },
   ];
+}
+
+function isRestored({ value }: RecordObject): boolean {
+  return isRecord(value) && value['phase'] === 'done';
 }

@@ -8,6 +8,7 @@ import { answersOf, askNodes, type NodeResult } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { recentProblems } from '../problems/survey.ts';
 import type { Entry, Question } from './tables.ts';
+import { dataRestoresOf } from '../revisions/data-restores.ts';
 
 type Wanted = { readonly [key in keyof Question]?: Question[key] | undefined };
 type Deployment = Extract<Incident, { readonly kind: 'deployment' }>;
@@ -45,11 +46,14 @@ export async function historyOfCluster(
       ),
     ...deployments.filter(({ timeMs }) => timeMs >= since && timeMs <= until),
   ];
+  const restores = dataRestoresOf(queries, project ?? '')
+    .filter(({ timeMs }) => timeMs >= since && timeMs <= until)
+    .map(({ from, ...rest }): Deployment => ({ kind: 'deployment', ...rest, restoredFrom: from }));
   return {
     ...axisOf(since, until),
     nowMs,
     series: mergedSeries(parts.flatMap((one) => one.series)),
-    incidents: mergedIncidents(incidents),
+    incidents: [...mergedIncidents(incidents), ...restores].toSorted((a, b) => a.timeMs - b.timeMs),
     isPartial: parts.some((one) => one.isPartial),
     missing: results.flatMap(missingOf),
   };

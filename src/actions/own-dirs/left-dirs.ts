@@ -118,7 +118,7 @@ export function hasReturned(queries: Parts['queries'], projectName: string): boo
   return deployedMs.some((one) => one > leftMs);
 }
 
-function dirOf(parts: Parts, projectName: string): string {
+export function dirOf(parts: Parts, projectName: string): string {
   return parts.queries.get('project', projectName)?.ownDir ?? defaultDirOf(parts, projectName);
 }
 

@@ -2,7 +2,9 @@ import type { InputOf } from '../../api/operation.ts';
 import {
   downProject,
   explainServices,
+  listBelongings,
   listProjects,
+  removeApplication,
   listRevisions,
   projectLogs,
   inspectDeployment,
@@ -30,6 +32,7 @@ import { pausedIn, refusePaused } from './paused-containers.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { includingGuests, type Selection } from './including-guests.ts';
 import { logOfPush, warningOfPushes } from './pushes.ts';
+import { dataRestoresOf } from '../revisions/data-restores.ts';
 
 export const projectActions: readonly Action[] = [
   managerAction(listProjects, async (context) =>
@@ -37,9 +40,13 @@ export const projectActions: readonly Action[] = [
       .all('project')
       .map(({ name, workingDir, configFiles }) => ({ name, workingDir, configFiles })),
   ),
-  managerAction(listRevisions, async (context, { project }, { user }) => [
-    ...context.queries.revisions(project, { isViewer: user?.role === 'viewer' }),
-  ]),
+  managerAction(listRevisions, async ({ queries }, { project }, { user }) => {
+    const restores = Map.groupBy(dataRestoresOf(queries, project), (one) => one.revision);
+    return queries.revisions(project, { isViewer: user?.role === 'viewer' }).map((one) => ({
+      ...one,
+      dataRestores: restores.get(one.number)?.map(({ timeMs, from }) => ({ timeMs, from })),
+    }));
+  }),
   managerAction(inspectDeployment, async ({ queries }, { project, revision }) => {
     const details = queries.deploymentDetails(project, revision);
     return { ...details, log: logOfPush(queries, project, revision) ?? details.log };
@@ -133,6 +140,12 @@ export const projectActions: readonly Action[] = [
   managerAction(downProject, (context, { project, body }, caller) =>
     warningOfPushes(context.queries, project, down(dryIfAsked(context, body), caller, project, body)),
   ),
+  managerAction(listBelongings, async (context, { project }) =>
+    (await import('./removal/belongings.ts')).belongingsOf(context, project),
+  ),
+  managerAction(removeApplication, async function* (context, { project }, { signal }) {
+    yield* (await import('./removal/remove.ts')).removeWhole(context, project, signal);
+  }),
   managerAction(removeServices, (context, { project, body }, caller) =>
     includingGuests(context.queries, selectionOf(project, body), {
       effect: 'ends',

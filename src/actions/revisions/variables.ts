@@ -186,6 +186,22 @@ export function removeVariables(table: RecordTable, project: string): void {
   for (const set of variableSets) table.remove(variableRecords, `${project}/${set}`);
 }
 
+/** Removes the variables of an application that are not wanted. */
+export function retainVariables(
+  table: RecordTable,
+  project: string,
+  isWanted: (variable: Variable, set: VariableSet) => boolean,
+): void {
+  for (const set of variableSets) {
+    const key = `${project}/${set}`;
+    const wanted = Object.entries(table.get(variableRecords, key) ?? {}).filter(([, one]) =>
+      isWanted(one, set),
+    );
+    if (wanted.length === 0) table.remove(variableRecords, key);
+    else table.put(variableRecords, key, Object.fromEntries(wanted));
+  }
+}
+
 function storedIn(table: Table, { project, set = 'production' }: Place): Variables {
   const own = table.get(variableRecords, `${project}/${set}`) ?? {};
   const settings = set === 'production' ? table.get(sourceRecords, project)?.settings : undefined;

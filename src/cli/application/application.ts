@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { text } from '../compose/options.ts';
+import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import type { Parsed } from '../define-command.ts';
 import { currentContextName, defaultContext, remoteOf } from '../remote/contexts.ts';
@@ -23,7 +23,7 @@ export async function checkoutOf(
   files: readonly string[] = [],
 ): Promise<Checkout> {
   followLink(context);
-  const given = text(options['projectName'])?.toLowerCase();
+  const given = givenName(options);
   const link = findLink(context);
   if (link?.application != null) return { name: given ?? link.application, directory: link.directory };
   const { directoryOf, nameOfDirectory } = await import('./directory.ts');
@@ -48,6 +48,36 @@ export async function linkCheckout(context: CliContext, { name, directory }: Che
     return context.err.write(`warning: ${directory} is not linked to ${name}: ${error.message}\n`);
   }
   await context.err.write(`Linked ${directory} to ${name}${server === null ? '' : ` on ${server}`}\n`);
+}
+
+/** Gives the checkout another server, and says so. Without `name`, it keeps its application. */
+export async function linkServer(
+  context: CliContext,
+  server: string,
+  name: string | null,
+): Promise<void> {
+  const before = findLink(context);
+  const directory =
+    before?.application == null
+      ? (await import('./directory.ts')).directoryOf(context)
+      : before.directory;
+  const application = name?.toLowerCase() ?? before?.application ?? null;
+  storeLink(context.env, { directory, server, application });
+  await context.err.write(
+    `Linked ${directory} to ${application === null ? '' : `${application} on `}${server}\n`,
+  );
+}
+
+/** Only the name of `checkoutOf`, for which `-p` needs no look at the directory. */
+export async function applicationOf(context: CliContext, options: Parsed['options']): Promise<string> {
+  followLink(context);
+  return givenName(options) ?? (await checkoutOf(context, options)).name;
+}
+
+function givenName(options: Parsed['options']): string | undefined {
+  // An unset variable in a script must not mean the application of the directory.
+  if (options['projectName'] === '') throw usage('-p needs the name of an application');
+  return text(options['projectName'])?.toLowerCase();
 }
 
 function serverOf(env: CliContext['env']): string | null {

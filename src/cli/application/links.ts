@@ -1,13 +1,12 @@
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord, textIn } from '../../base/record.ts';
-import { sha256Hex } from '../../base/sha256.ts';
 import { namesIn } from '../../os/compose-host.ts';
 import { makeDirSync, removeTreeSync, replaceFileSync } from '../../os/sync-files.ts';
 import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
 import type { CliContext } from '../context.ts';
-import { dockerConfigPath, readJson } from '../docker-config.ts';
-import { defaultContext, findContext } from '../remote/contexts.ts';
+import { readJson } from '../docker-config.ts';
+import { defaultContext, findContext, isMachineGiven, ownFileOf } from '../remote/contexts.ts';
 
 type Place = Pick<CliContext, 'env' | 'cwd'>;
 
@@ -23,7 +22,7 @@ export type Link = {
 /** Finds the link of a directory or a parent. A repository or a compose file on the way begins another checkout. */
 export function findLink({ env, cwd }: Place): Link | null {
   for (const directory of foldersUpwards(cwd)) {
-    const stored = readJson(pathOf(env, directory));
+    const stored = readJson(ownFileOf(env, 'links', directory));
     if (isRecord(stored) && textIn(stored, 'directory') === directory) {
       const [server, application] = [textIn(stored, 'server'), textIn(stored, 'application')];
       return { directory, server: server || null, application: application || null };
@@ -35,18 +34,13 @@ export function findLink({ env, cwd }: Place): Link | null {
 }
 
 export function storeLink(env: Place['env'], link: Link): void {
-  const path = pathOf(env, link.directory);
+  const path = ownFileOf(env, 'links', link.directory);
   makeDirSync(dirname(path));
   replaceFileSync(path, `${JSON.stringify(link)}\n`);
 }
 
 export function removeLink(env: Place['env'], { directory }: Link): void {
-  removeTreeSync(pathOf(env, directory));
-}
-
-/** Whether an option or a variable names the machine. They beat a link and `context use`. */
-export function isMachineGiven(env: Place['env']): boolean {
-  return Boolean(env['FLOTILLA_SOCKET'] || env['DOCKER_CONTEXT'] || env['DOCKER_HOST']);
+  removeTreeSync(ownFileOf(env, 'links', directory));
 }
 
 /** Sends the command's later calls to the server of the checkout, if it has one. Errors: CLI_CONTEXT. */
@@ -62,8 +56,4 @@ export function followLink(context: Place): void {
     });
   // NOTE: this is the environment of the process, which `--context` changes in the same way.
   Object.assign(context.env, { [isAddress ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server });
-}
-
-function pathOf(env: Place['env'], directory: string): string {
-  return join(dirname(dockerConfigPath(env)), 'flotilla/links', `${sha256Hex(directory)}.json`);
 }

@@ -8,20 +8,27 @@ import {
   unpauseContainer,
   waitForContainer,
 } from '../../api/containers.ts';
-import { secondsFlag, text } from '../compose/options.ts';
+import { secondsFlag, text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { formatTable } from '../print/table.ts';
+import { withApplication } from '../application/application.ts';
+import { applicationOfServices } from '../application/or-service.ts';
 
 export const stopCommand: Definition = stopOrRestart('stop', 'Stop one or more running containers');
 export const restartCommand: Definition = stopOrRestart('restart', 'Restart one or more containers');
 
 function stopOrRestart(name: 'stop' | 'restart', about: string): Definition {
   return defineCommand(name, runStop.bind(null, name), (command) =>
-    command
+    (name === 'stop'
+      ? command.argument('<container...>')
+      : withApplication(command).argument(
+          '[container...]',
+          'Containers, or services of the application (default: all its services)',
+        )
+    )
       .description(about)
-      .argument('<container...>')
       .option('-s, --signal <signal>', 'Signal to send to the container')
       .option('-t, --timeout <seconds>', 'Seconds to wait before killing the container')
       .addOption(command.createOption('--time <seconds>', 'The same as --timeout').hideHelp()),
@@ -33,8 +40,17 @@ async function runStop(
   { args: names, options }: Parsed,
   context: CliContext,
 ): Promise<void> {
-  const graceMs = secondsFlag('--timeout', options['timeout'] ?? options['time']);
+  const timeout = options['timeout'] ?? options['time'];
+  const graceMs = secondsFlag('--timeout', timeout);
   const signal = text(options['signal']);
+  const projectName = name === 'stop' ? null : await applicationOfServices(context, names, options);
+  if (projectName !== null) {
+    if (signal !== null)
+      throw usage('--signal only applies to containers; a service has its stop_signal');
+    return (await import('../compose/change.ts')).change(context, { projectName }, name, names, {
+      timeout,
+    });
+  }
   const client = await context.daemon();
   await eachName(context, names, async (one) => {
     const input = {

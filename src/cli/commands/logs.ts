@@ -2,18 +2,35 @@ import type { Command } from 'commander';
 import { containerLogs, inspectContainer } from '../../api/containers.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
-import { tailFlag, timeFlag } from '../compose/options.ts';
+import { tailFlag, timeFlag, usage } from '../compose/options.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { declareIgnored } from '../refuse-flags.ts';
+import { withApplication } from '../application/application.ts';
+import { applicationOfServices } from '../application/or-service.ts';
 
-export const logsCommand: Definition = defineCommand('logs', runLogs, (command) =>
+export const logsCommand: Definition = defineCommand('logs', run, (command) =>
   logsFlags(
-    declareIgnored(command, { details: 'log lines have no further attributes' })
-      .description('Fetch the logs of a container')
-      .argument('<container>'),
+    declareIgnored(withApplication(command), { details: 'log lines have no further attributes' })
+      .description('Show the logs of an application, a service or a container')
+      .argument(
+        '[container]',
+        'A container, or a service of the application (default: all its services)',
+      )
+      .option(
+        '--previous',
+        "Show the logs of a service's replaced containers, such as those of a failed version",
+      ),
   ),
 );
+
+async function run({ args, options }: Parsed, context: CliContext): Promise<void> {
+  const projectName = await applicationOfServices(context, args, options);
+  if (projectName === null && options['previous'] === true)
+    throw usage('--previous takes a service, and not a container', 'name its application with -p');
+  if (projectName === null) return runLogs({ args, options }, context);
+  await (await import('../compose/logs.ts')).logs(context, { projectName }, args, options);
+}
 
 export function logsFlags(command: Command): Command {
   return command

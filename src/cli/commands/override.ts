@@ -6,20 +6,24 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { overrideCharsMax, type OverrideEdit } from '../../model/revisions/override.ts';
 import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
-import { defineCommand, type Definition } from '../define-command.ts';
+import type { Definition, Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
 import { readTextInput } from '../open-input.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { printed } from '../project-diagnostics.ts';
 import { runChange } from '../run-change.ts';
+import { defineAppCommand, isAppName } from '../application/app-command.ts';
 
-const show = defineCommand(
+const show = defineAppCommand(
   'override show',
   async ({ args: [project = ''] }, context) => context.out.write(await storedText(context, project)),
-  (command) => command.description('Print the override file of an application').argument('<app>'),
+  {
+    declare: (command) =>
+      command.description('Print the override file of an application').argument('[app]'),
+  },
 );
 
-const set = defineCommand(
+const set = defineAppCommand(
   'override set',
   async ({ args: [project = '', file = ''] }, context) => {
     const given = await readTextInput(file, context, {
@@ -30,23 +34,27 @@ const set = defineCommand(
       throw usage(`the file is empty; to remove the stored one: flotilla override rm ${project}`);
     await editOverride(context, project, { kind: 'replace', text: given });
   },
-  (command) =>
-    command
-      .description('Replace the override file of an application, and deploy it')
-      .argument('<app>')
-      .argument('<file>', 'A compose file; - reads standard input'),
+  {
+    declare: (command) =>
+      command
+        .description('Replace the override file of an application, and deploy it')
+        .argument('[app]')
+        .argument('<file>', 'A compose file; - reads standard input'),
+  },
 );
 
-const rm = defineCommand(
+const rm = defineAppCommand(
   'override rm',
   async ({ args: [project = ''] }, context) => {
     await storedText(context, project);
     await editOverride(context, project, { kind: 'replace', text: '' });
   },
-  (command) =>
-    command
-      .description('Remove the override file of an application, and deploy it without')
-      .argument('<app>'),
+  {
+    declare: (command) =>
+      command
+        .description('Remove the override file of an application, and deploy it without')
+        .argument('[app]'),
+  },
 );
 
 export const overrideCommand: Definition = defineGroup({
@@ -56,44 +64,60 @@ export const overrideCommand: Definition = defineGroup({
   aliases: { remove: 'rm' },
 });
 
-export const ingressAddCommand: Definition = defineCommand(
-  'ingress add',
-  ({ args: [project = '', host = ''], options }, context) => {
-    const port = text(options['port']);
-    if (port !== null && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
-      throw usage(`--port takes a number from 1 to 65535, not "${port}"`);
-    const service = text(options['service']) ?? undefined;
-    return editOverride(context, project, {
-      kind: 'add-route',
-      host,
-      service,
-      port: port === null ? undefined : Number(port),
-    });
-  },
-  (command) =>
-    command
-      .description(
-        'Give an application a domain. It is kept in the override file, so it outlasts pushes',
-      )
-      .argument('<app>')
-      .argument('<host>')
-      .option(
-        '--service <name>',
-        'The service that gets the requests (default: the one with a route or a port)',
-      )
-      .option('--port <port>', 'The port in the container (default: the one that the service names)'),
-);
+/** A single word without a dot is an application whose host was forgotten. */
+function isNamed({ args }: Parsed): boolean {
+  return args.length > 1 || isAppName(args[0]);
+}
 
-export const ingressRmCommand: Definition = defineCommand(
-  'ingress rm',
-  ({ args: [project = '', host = ''] }, context) =>
-    editOverride(context, project, { kind: 'remove-route', host }),
-  (command) =>
-    command
-      .description('Remove a domain from the override file of an application')
-      .argument('<app>')
-      .argument('<host>'),
-);
+export const addRouteCommand = (group: 'domain' | 'ingress'): Definition =>
+  defineAppCommand(
+    `${group} add`,
+    ({ args: [project = '', host = ''], options }, context) => {
+      const port = text(options['port']);
+      if (port !== null && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
+        throw usage(`--port takes a number from 1 to 65535, not "${port}"`);
+      const service = text(options['service']) ?? undefined;
+      return editOverride(context, project, {
+        kind: 'add-route',
+        host,
+        service,
+        port: port === null ? undefined : Number(port),
+      });
+    },
+    {
+      isNamed,
+      declare: (command) =>
+        command
+          .description(
+            'Give an application a domain. It is kept in the override file, so it outlasts pushes',
+          )
+          .argument('[app]')
+          .argument('<host>')
+          .option(
+            '--service <name>',
+            'The service that gets the requests (default: the one with a route or a port)',
+          )
+          .option(
+            '--port <port>',
+            'The port in the container (default: the one that the service names)',
+          ),
+    },
+  );
+
+export const removeRouteCommand = (group: 'domain' | 'ingress'): Definition =>
+  defineAppCommand(
+    `${group} rm`,
+    ({ args: [project = '', host = ''] }, context) =>
+      editOverride(context, project, { kind: 'remove-route', host }),
+    {
+      isNamed,
+      declare: (command) =>
+        command
+          .description('Remove a domain from the override file of an application')
+          .argument('[app]')
+          .argument('<host>'),
+    },
+  );
 
 async function storedText(context: CliContext, project: string): Promise<string> {
   const client = await context.daemon();

@@ -1,24 +1,19 @@
 import { rollbackCode } from '../../api/projects.ts';
 import { isAppError, AppError } from '../../base/app-error.ts';
 import { dryRunOf } from '../compose/flags.ts';
-import { linkedName } from '../compose/linked-name.ts';
-import { revisionArgument, secondsFlag, text } from '../compose/options.ts';
-import { projectNameOf } from '../compose/project-name.ts';
+import { revisionArgument, secondsFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
+import { applicationOf, withApplication } from '../application/application.ts';
 
 export const rollbackCommand: Definition = defineCommand('rollback', run, (command) =>
-  command
+  withApplication(command)
     .description(
       'Deploy the code of an earlier revision with the present settings, and wait until it is healthy',
     )
     .argument('[revision]', 'Default: the last revision that has worked and has other code')
-    .option(
-      '-p, --project-name <app>',
-      "The application (default: the one of this directory's compose file)",
-    )
     .option('--dry-run', 'Show what would happen, and change nothing')
     .option(
       '--wait-timeout <seconds>',
@@ -29,10 +24,8 @@ export const rollbackCommand: Definition = defineCommand('rollback', run, (comma
 async function run({ args: [given], options }: Parsed, context: CliContext): Promise<void> {
   const revision = revisionOf(given);
   const timeoutMs = secondsFlag('--wait-timeout', options['waitTimeout']);
-  const projectName = text(options['projectName']);
-  const named = projectName === null ? await linkedName(context, {}, 'rollback') : { projectName };
-  const flags = { ...named, dryRun: options['dryRun'] === true };
-  const { name: project } = await projectNameOf(context, flags);
+  const project = await applicationOf(context, options);
+  const flags = { dryRun: options['dryRun'] === true };
   const client = await context.daemon();
   const body = { revision, timeoutMs, ...dryRunOf(flags) };
   try {

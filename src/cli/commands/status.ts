@@ -1,6 +1,6 @@
 import { readHistory } from '../../api/history.ts';
 import { getStatus } from '../../api/status.ts';
-import { timeFlag, wordOf } from '../compose/options.ts';
+import { text, timeFlag, usage, wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { historyText } from '../print/history-text.ts';
@@ -11,12 +11,15 @@ export const statusCommand: Definition = defineCommand('status', runStatus, (com
   command
     .description('Show the applications and all that is wrong; exit with 1 if there is a problem')
     .argument('[application]')
+    .option('-p, --project-name <app>', 'only this application')
     .option('--since <time>', 'also show what has happened since a time, or for a duration such as 12h')
     .option('--until <time>', 'the end of that period')
     .option('--format <format>', 'pretty or json', 'pretty'),
 );
 
-function runStatus({ args: [project], options }: Parsed, context: CliContext): Promise<void> {
+function runStatus({ args: [given], options }: Parsed, context: CliContext): Promise<void> {
+  const project = text(options['projectName']) ?? given;
+  if (given !== undefined && given !== project) throw usage('name the application only once');
   const [since, until] = ['since', 'until'].map(
     (name) => timeFlag(`--${name}`, options[name], context.nowMs()) ?? undefined,
   );

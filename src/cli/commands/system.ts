@@ -5,6 +5,7 @@ export const systemCommand: Definition = defineGroup({
   name: 'system',
   about: 'Manage this node',
   commands: {
+    client: async () => (await import('./remote/client-package.ts')).clientCommand,
     df: async () => (await import('./system-df.ts')).systemDfCommand,
     'dial-stdio': async () => (await import('./remote/stdio.ts')).dialStdioCommand,
     events: async () => (await import('./events.ts')).eventsCommand,

@@ -4,6 +4,8 @@ import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup, withSubcommands } from '../define-group.ts';
 import { publishCommands } from './ingress/ui-publish.ts';
+import { httpsUrlOf } from '../remote/address.ts';
+import { remoteOf } from '../remote/contexts.ts';
 
 const commandLines = Object.entries(publishCommands).map(
   ([name, { summary }]) => `  ${name.padEnd(11)}${summary}`,
@@ -35,6 +37,14 @@ export const uiCommand: Definition = {
 };
 
 async function runUi({ options }: Parsed, context: CliContext): Promise<void> {
+  const address = remoteOf(context.env)?.address;
+  if (address?.startsWith('https://') === true) {
+    const { origin } = httpsUrlOf(address, 'the address');
+    await context.out.write(`${origin}\n`);
+    await context.err.write('Sign in there with your access token.\n');
+    if (options['open'] !== false) await openBrowser(origin, context.env);
+    return;
+  }
   const client = await context.daemon();
   const { url, networkUrl } = await client.call(createUiLink, {});
   const isRemote = client.remoteHost !== undefined;
@@ -43,7 +53,7 @@ async function runUi({ options }: Parsed, context: CliContext): Promise<void> {
   else if (isRemote || context.env['SSH_CONNECTION'] !== undefined) {
     const { port } = new URL(url);
     await context.err.write(
-      `On your own machine, first run: ssh -N -L ${port}:127.0.0.1:${port} SERVER\n`,
+      `On your own machine, first run: ssh -N -L ${port}:127.0.0.1:${port} ${address ?? 'SERVER'}\n`,
     );
   }
   // This machine's loopback is not that of a remote daemon.

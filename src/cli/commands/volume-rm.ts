@@ -6,6 +6,7 @@ import { volumeNameIn } from '../volume-name.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { confirmMachine } from '../remote/forgotten-context.ts';
 
 export const volumeRmCommand: Definition = defineCommand('volume rm', runVolumeRm, (command) =>
   command
@@ -18,6 +19,7 @@ export const volumeRmCommand: Definition = defineCommand('volume rm', runVolumeR
 async function runVolumeRm({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   const isRenewed = options['renew'] === true;
+  if (options['force'] !== true) await confirmMachine(context, `Delete ${names.join(', ')}`);
   await eachName(context, names, async (name) => {
     const path = await volumeNameIn(context, name);
     try {

@@ -18,6 +18,10 @@ export async function down(
   const withVolumes = options['volumes'] === true && services.length === 0;
   const project = await removedProjectOf(context, flags, { withVolumes });
   const client = await context.daemon();
+  if (client.machine !== undefined && options['volumes'] === true && flags.dryRun !== true) {
+    const { confirmMachine } = await import('../remote/forgotten-context.ts');
+    await confirmMachine(context, `Delete the volumes of ${project.name}`);
+  }
   const printer = progressPrinter(context, modes, 'down');
   const selection = {
     services,

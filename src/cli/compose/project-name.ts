@@ -212,6 +212,14 @@ export async function warnIfUnknown(
   const names = all?.flat().map((one) => one.projectName);
   if (names === undefined || names.includes(name)) return;
   const nearest = nearestWord(name, names);
-  const hint = nearest === undefined ? 'flotilla compose ls lists them' : `did you mean ${nearest}?`;
+  const hint = nearest === undefined ? await whereElse(context, client) : `did you mean ${nearest}?`;
   await context.err.write(`warning: no application is named ${name}; ${hint}\n`);
+}
+
+/** `compose` does not follow the link of a checkout, but the hints of its server name such commands. */
+async function whereElse(context: CliContext, client: ApiClient): Promise<string> {
+  const server = (await import('../application/links.ts')).findLink(context)?.server;
+  if (server == null || client.machine !== undefined) return 'flotilla compose ls lists them';
+  const option = server.includes('://') ? '--host' : '--context';
+  return `for the server of this checkout, write ${option} ${server} before \`compose\``;
 }

@@ -76,6 +76,8 @@ export async function up(
   const loaded = await followDeploy(until('loaded', events), following);
   assert(loaded?.kind === 'loaded', 'a deployment begins with its project');
   const { project } = loaded;
+  if (client.machine !== undefined && options.mode === 'change')
+    await (await import('./remote-up.ts')).introduce(context, loaded, following);
   const { attach } = options;
   const watching =
     attach?.isWatching === true

@@ -19,6 +19,16 @@ export type StoredContext = {
 /** `caFile`: the only certificates to trust. */
 export type Remote = { readonly address: string; readonly origin: string; readonly caFile?: string };
 
+/** Whether an option or a variable names the machine. They beat a link and `context use`. */
+export function isMachineGiven(env: Env): boolean {
+  return Boolean(env['FLOTILLA_SOCKET'] || env['DOCKER_CONTEXT'] || env['DOCKER_HOST']);
+}
+
+/** The file in which Flotilla keeps something of its own beside Docker's contexts. */
+export function ownFileOf(env: Env, part: 'links' | 'tokens', key: string): string {
+  return `${dirname(dockerConfigPath(env))}/flotilla/${part}/${sha256Hex(key)}.json`;
+}
+
 export const defaultContext = 'default';
 
 /** The context that the variables or Docker's configuration select. DOCKER_HOST belongs to the default one. */

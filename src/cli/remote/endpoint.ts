@@ -1,6 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { dirname } from 'node:path';
-import { absolutePath } from '../../base/absolute-path.ts';
+import { dirname, resolve } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { ensureDir, readSavedIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { usage } from '../compose/options.ts';
@@ -30,7 +29,7 @@ export async function endpointOf(
   // In this form, Docker's own clients can use the context, too.
   return {
     host: `tcp://${hostname}:${port || 443}`,
-    ca: await readCertificates(absolutePath(caFile, cwd)),
+    ca: await readCertificates(resolve(cwd, caFile)),
   };
 }
 

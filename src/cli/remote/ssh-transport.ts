@@ -9,19 +9,23 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 const serverCommand = 'flotilla system serve-stdio';
 
-/** Sends all requests of a command through one ssh connection, which the first one opens. Errors: CLI_REMOTE. */
+/**
+ * Sends all requests of a command through one ssh connection. The first one opens it, and so does the first one after
+ * it was lost. Errors: CLI_REMOTE.
+ */
 export function sshTransport(target: SshTarget, env: Env): HttpTransport {
   let opened: Promise<HttpTransport> | undefined;
-  return async (request) => (await (opened ??= open(target, env)))(request);
+  return async (request) => (await (opened ??= open(target, env, () => (opened = undefined))))(request);
 }
 
-async function open(target: SshTarget, env: Env): Promise<HttpTransport> {
+async function open(target: SshTarget, env: Env, onLost: () => void): Promise<HttpTransport> {
   const { stream, ended } = runOverSsh(target, serverCommand, env);
   const dial = await shareStream(stream);
   if (dial === null) {
     stream.destroy();
     throw notReached(target, await ended);
   }
+  stream.once('close', onLost);
   const gone = (cause?: unknown): AppError =>
     new AppError({
       code: 'CLI_REMOTE',

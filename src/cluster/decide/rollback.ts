@@ -4,7 +4,11 @@ import { autoscaleOf } from '../../model/services/autoscale.ts';
 import { plainDeploymentOptions, type PreparedDeployment } from '../../model/deployment.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
-import { type DeploymentRecord, updateFailedText } from '../../model/revisions/deployment-record.ts';
+import {
+  causeAndDetails,
+  type DeploymentRecord,
+  updateFailedText,
+} from '../../model/revisions/deployment-record.ts';
 import { get, revisionsOfProject, type View } from '../state/view.ts';
 import type { Reader } from '../../model/services/field-change.ts';
 import { versionChanges } from './changed-fields.ts';
@@ -239,13 +243,17 @@ export function summarizeRevisions(
   }));
 }
 
-export type DeploymentDetails = Readonly<Record<'log' | 'rollbackWarnings', readonly string[]>>;
+export type DeploymentDetails = Readonly<
+  Record<'log' | 'rollbackWarnings' | 'failedOutput', readonly string[]>
+>;
 
 /** Errors: as `decideRollback`. */
 export function deploymentDetails(view: View, projectName: string, number: number): DeploymentDetails {
   const revision = chosenRevision(view, projectName, number);
+  const error = revision.deployment?.error;
   return {
     log: logOf(view, revision),
+    failedOutput: error === undefined ? [] : causeAndDetails(error).details,
     rollbackWarnings: rollbackWarnings(view, revision).map((one) => one.message),
   };
 }

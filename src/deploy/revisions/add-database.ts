@@ -1,8 +1,8 @@
 import { badRequest } from '../../base/bad-request.ts';
-import { databaseFile, databaseNames } from '../../init/databases.ts';
+import { databaseFile } from '../../init/databases.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
-import type { OverrideEdit } from '../../model/revisions/override.ts';
+import { databaseNames, type OverrideEdit } from '../../model/revisions/override.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { checkServiceNames } from '../load-project.ts';
 

@@ -4,7 +4,12 @@ import { addPermits, listPermits, removePermits } from '../../api/permits.ts';
 import { readOverride, readRevision } from '../../api/revisions.ts';
 import { listServices } from '../../api/services.ts';
 import type { Project } from '../../model/project.ts';
-import { type OverrideEdit, overridePath } from '../../model/revisions/override.ts';
+import {
+  type DatabaseKind,
+  databaseNames,
+  type OverrideEdit,
+  overridePath,
+} from '../../model/revisions/override.ts';
 import { yamlOf } from '../../spec/session.ts';
 import type { Logins } from '../access.ts';
 import { deploy } from '../deploy.ts';
@@ -15,6 +20,8 @@ import { newReader } from '../read-project.ts';
 import { loadGenerating } from './generated-variables.ts';
 import { openSource } from './open-source.ts';
 import { editedOverride } from './override-edits.ts';
+import { downProject } from '../../api/projects.ts';
+import { scopedName } from '../../model/services/names.ts';
 
 export type OverrideJob = {
   readonly projectName: string;
@@ -59,16 +66,29 @@ export async function* changeOverrideFile(
     }
     const changed = { ...source, override: next ?? '' };
     // Services that only the former file had are removed, unless that would take others with them.
-    const removeOrphans = edit.kind === 'replace' && !(await hasOrphans(source, client));
+    const removeOrphans =
+      ['replace', 'remove-database'].includes(edit.kind) && !(await hasOrphans(source, client));
     const options = { deployment: { isAtomic: true, noRerun: true, removeOrphans }, logins };
     // The deployment repeats the warnings of the plan.
     await lastOf(deploy(changed, { ...options, mode: 'plan' }, client));
     await store();
     yield* deploy(changed, options, client);
+    undoing.length = 0;
+    if (edit.kind === 'remove-database') yield* removeDatabase(client, project, edit.database);
   } catch (error) {
     for (const undo of undoing) await undo();
     throw error;
   }
+}
+
+/** Removes the service of a database if it has stayed with other orphans, and says that its data stays. */
+async function* removeDatabase(client: Client<unknown>, project: string, kind: DatabaseKind): Reporting {
+  const { service, volume } = databaseNames[kind];
+  if ((await client.call(listServices, { project })).some((one) => one.serviceName === service))
+    for await (const event of client.events(downProject, { project, body: { services: [service] } }))
+      yield { kind: 'progress', step: 'change', event };
+  const message = `the data stays in the volume ${scopedName(project, volume)}, which the database gets if you add it again`;
+  yield { kind: 'warning', message };
 }
 
 async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {

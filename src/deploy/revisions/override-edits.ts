@@ -7,6 +7,7 @@ import type { OverrideEdit } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { withDatabase } from './add-database.ts';
+import { withoutDatabase } from '../../spec/print/edit-databases.ts';
 
 type Present = {
   readonly projectName: string;
@@ -27,6 +28,14 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   if (edit.kind === 'add-database')
     return { text: withDatabase(edit, { ...present, project: await present.loadRunning() }) };
   const { projectName } = present;
+  if (edit.kind === 'remove-database') {
+    const text = withoutDatabase(present.text, edit.database);
+    if (text !== null) return { text };
+    throw badRequest(
+      `the override file of ${projectName} has no ${edit.database} database`,
+      "if it is in the application's own compose file, remove it there",
+    );
+  }
   const host = hostOf(edit.host);
   if (edit.kind === 'remove-route') {
     const text = withoutHost(present.text, host);

@@ -33,6 +33,7 @@ import { resolveUser, type UserFiles } from './user.ts';
 import { isCdiName } from '../../model/services/device-names.ts';
 import { imageMountSource } from './image-mounts.ts';
 import { provideSharedMemory, type RunningContainer } from './shared-memory.ts';
+import { refuseCrlfScript } from './line-endings.ts';
 
 /**
  * Prepares the file system of a container for its mounts, and collects what its configuration needs. All
@@ -74,6 +75,7 @@ export async function prepareLaunch(
       sharedMemory: provideSharedMemory(context, container, running),
       machine: context.machine,
     });
+    refuseCrlfScript(spec.name, config.process, { root, mountOf: (path) => coveredBy(path, mounts) });
     return hooks === null ? config : { ...config, hooks };
   } finally {
     closeRootfs(root);

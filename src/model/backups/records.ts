@@ -75,6 +75,12 @@ const restoreRecord = object({
 /** By application: a restore that has not ended. If its command is gone, the leader undoes or finishes it. */
 export const restoreRecords = collection('restores', restoreRecord);
 
+/** By the ID of a revision: the last restores that have replaced its data, and have made no revision of their own. */
+export const dataRestoreRecords = collection(
+  'data-restores',
+  listOf(object({ timeMs: number, from: text })),
+);
+
 /** A path, or the anonymous volumes of a slot. `name`: for people. `source`: as in a `DataRecord`. */
 export type LostData = ValueOf<typeof lostData>;
 const lostData = object({

@@ -81,6 +81,9 @@ export function keptName(
   return `${stem}.${verb}-${day}-${id.slice(-6)}`;
 }
 
+/** How long the data of a removed volume or application is kept. */
+export const keptMs: number = 7 * 24 * 60 * 60_000;
+
 /** When a removed volume that was set aside is deleted. Other kept volumes stay until the user removes them. */
 export function keptUntilMs({
   labels,
@@ -90,7 +93,7 @@ export function keptUntilMs({
   readonly createdMs: number;
 }): number | undefined {
   return copyLabels.removedId in labels && !(copyLabels.lasting in labels)
-    ? createdMs + 7 * 24 * 60 * 60_000
+    ? createdMs + keptMs
     : undefined;
 }
 

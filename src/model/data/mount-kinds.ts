@@ -189,3 +189,8 @@ export function hostUsesOf({ volumes = [], devices = [], extra_hosts: hosts = []
     ...devices.flatMap((one) => one.source ?? []),
   ];
 }
+
+/** Whether a bind mount's source is not an absolute path of Linux, such as `C:\site`. */
+export function isRelativeBind({ type, source = '' }: NonNullable<Service['volumes']>[number]): boolean {
+  return type === 'bind' && !source.startsWith('/');
+}

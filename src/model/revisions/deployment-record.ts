@@ -78,7 +78,12 @@ export function newsTexts(revision: News): string[] {
 }
 
 /** Where a deployment has come from, in a few words each. A revision shows its own number, and not that of its run. */
-export function originTexts(shown: Shown & { readonly number?: number | null }): string[] {
+export function originTexts(
+  shown: Shown & {
+    readonly number?: number | null;
+    readonly dataRestores?: readonly { readonly timeMs: number; readonly from: string }[] | undefined;
+  },
+): string[] {
   const isRevision = typeof shown.number === 'number';
   const { user, subject, author, run, upload, restores, restoredFrom, adoptedFrom } = shown;
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
@@ -97,6 +102,10 @@ export function originTexts(shown: Shown & { readonly number?: number | null }):
       ? []
       : [isRevision ? 'from the repository' : `from run ${run} of the repository`]),
     ...(isNamed ? [`deployed by ${isOfRoot ? 'root' : user}`] : []),
+    ...(shown.dataRestores ?? []).map(
+      ({ timeMs, from }) =>
+        `data restored at ${new Date(timeMs).toISOString().slice(0, 19)}Z from ${from}`,
+    ),
   ];
 }
 

@@ -15,6 +15,15 @@ export const overrideCharsMax: number = 64 * 1024;
 export const databaseKinds = ['postgres', 'mariadb', 'redis'] as const;
 export type DatabaseKind = (typeof databaseKinds)[number];
 
+/** The names that the template of each database takes. */
+export const databaseNames: Readonly<
+  Record<DatabaseKind, Record<'service' | 'volume' | 'variable', string>>
+> = {
+  postgres: { service: 'db', volume: 'db-data', variable: 'DATABASE_URL' },
+  mariadb: { service: 'db', volume: 'db-data', variable: 'DATABASE_URL' },
+  redis: { service: 'redis', volume: 'redis-data', variable: 'REDIS_URL' },
+};
+
 export type OverrideEdit = ValueOf<typeof overrideEdit>;
 export const overrideEdit = variants('kind', {
   replace: object({ kind: oneOf('replace'), text }),
@@ -30,4 +39,5 @@ export const overrideEdit = variants('kind', {
     service: optional(text),
   }),
   'remove-route': object({ kind: oneOf('remove-route'), host: text }),
+  'remove-database': object({ kind: oneOf('remove-database'), database: oneOf(...databaseKinds) }),
 });

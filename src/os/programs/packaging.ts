@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { run } from '../spawn.ts';
+import { refuseOnWindows } from '../desktop/windows.ts';
 
 /**
  * Runs a script of packaging/ with the user's terminal, where sudo and ssh may ask for a password. Its output goes to
@@ -12,6 +13,13 @@ export function runPackaging(
   [script = '', ...args]: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<boolean> {
+  refuseOnWindows('installing a server');
+  if (!existsSync(packagingFile(script)))
+    throw new AppError({
+      code: 'OS_PACKAGE',
+      message: 'this needs a complete installation, and not the client package',
+      hint: 'run it on the server',
+    });
   const child = spawn(packagingFile(script), args, { env, stdio: [0, 2, 2] });
   return new Promise((resolve, reject) => {
     child.once('error', reject);
@@ -23,6 +31,24 @@ export function packagingFile(name: string): string {
   // The program runs from dist/, or from src/cli.
   const dir = dirname(process.argv[1] ?? '');
   return join(dir, existsSync(join(dir, '../packaging')) ? '..' : '../..', 'packaging', name);
+}
+
+/** Whether this is the npm package of the command alone, which has no daemon. */
+export function isClientOnly(): boolean {
+  return existsSync(packagingFile('over-ssh.sh')) && !existsSync(packagingFile('run-daemon.sh'));
+}
+
+/** The architecture of the servers that can run a copy of this installation; null if none can. */
+export function copyArchitecture(): string | null {
+  if (process.platform !== 'linux' || isClientOnly()) return null;
+  return process.arch === 'x64' ? 'amd64' : process.arch;
+}
+
+export function packageHint(architecture: string): string {
+  return (
+    `in a checkout of Flotilla on any Linux machine, such as that server, run \`make package ARCH=${architecture}\`; ` +
+    'then name the .tar.gz in release/ with --package'
+  );
 }
 
 export type Package = { readonly path: string; readonly version: string; readonly architecture: string };
@@ -41,6 +67,6 @@ export async function readPackage(path: string): Promise<Package> {
   throw new AppError({
     code: 'OS_PACKAGE',
     message: `${path} is not a package of Flotilla: ${stderr.trim().split('\n')[0] || 'it has other contents'}`,
-    hint: '`make package` builds a .deb and a .tar.gz for each architecture',
+    hint: '`make package` builds a .deb and a .tar.gz for each architecture; only the .tar.gz can be read without dpkg',
   });
 }

@@ -1,5 +1,6 @@
 import { Duplex, PassThrough } from 'node:stream';
 import { startChild } from '../spawn.ts';
+import { refuseOnWindows } from '../desktop/windows.ts';
 
 export type SshTarget = {
   readonly user: string | null;
@@ -26,6 +27,7 @@ export function runOverSsh(
   command: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): SshStream {
+  refuseOnWindows('a connection over ssh');
   const words = [
     ...options,
     ...(user === null ? [] : ['-l', user]),

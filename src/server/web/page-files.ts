@@ -14,6 +14,15 @@ const mediaTypes: Readonly<Record<string, string>> = {
 /** The bundle has this file in dist/chunks. */
 const dir = new URL(import.meta.url.endsWith('.ts') ? '../../../dist/ui/' : '../ui/', import.meta.url);
 
+/** Sends the npm package of the command. Like the page, it is the same on all servers, so it needs no sign-in. */
+export async function sendClientPackage(response: ServerResponse): Promise<void> {
+  const content = await readFileIfThere(fileURLToPath(new URL('../client.tar.gz', dir)));
+  if (content === null)
+    throw new AppError({ code: 'WIRE_NO_ROUTE', message: 'this installation has no client package' });
+  response.writeHead(200, { 'content-type': 'application/gzip', 'content-length': content.length });
+  response.end(content);
+}
+
 /**
  * Sends a file of the page, which the build has compressed. Every other path is a view, and gets index.html.
  * Errors: WIRE_NO_ROUTE.

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Dispatch } from '../../actions/dispatch.ts';
-import { apiPrefix, passagePath, signIn } from '../../api/web.ts';
+import { apiPrefix, clientPath, passagePath, signIn } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../docker/errors.ts';
@@ -10,7 +10,7 @@ import { authorizationOf, createApiServer } from '../../wire/http-server.ts';
 import { acceptPassage } from '../../wire/proxy-passage.ts';
 import { nativeRoutes, type VisitorOf } from '../native-routes.ts';
 import { checkOrigin, securityHeaders } from './browser-rules.ts';
-import { sendPageFile } from './page-files.ts';
+import { sendClientPackage, sendPageFile } from './page-files.ts';
 import { addressOf, SignIn, type SignInOptions, type Visitor } from './sign-in.ts';
 import { serveTerminal } from './terminal.ts';
 import { webhookPath } from '../../api/git.ts';
@@ -89,6 +89,7 @@ class Site {
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(session));
     } else if (url.pathname === signIn.oidcPath || url.pathname === signIn.oidcCallbackPath)
       await this.#signIn.serveOidc(request, response, url);
+    else if (url.pathname === clientPath) await sendClientPackage(response);
     else await sendPageFile(url.pathname, request, response);
   }
 

@@ -44,6 +44,13 @@ export function withoutHost(text: string, host: string): string | null {
   return isMap(document.contents) && document.contents.items.length === 0 ? '' : printed(document);
 }
 
+/** The hosts of the routes in the text of a compose file. */
+export function hostsIn(text: string): string[] {
+  return routesIn(parseDocument(text)).flatMap((one) =>
+    isMap(one) ? String(one.get('host')).toLowerCase() : [],
+  );
+}
+
 /** Out: whether the service had a route of this host. */
 function removeHost(service: YAMLMap, host: string): boolean {
   const routes = service.get(routesKey);

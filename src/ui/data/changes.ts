@@ -10,6 +10,8 @@ export type Change = {
   readonly state: 'running' | 'done' | 'failed';
   readonly steps: readonly ProgressEvent[];
   readonly warnings: readonly string[];
+  /** What it waits for, until its next step. */
+  readonly waiting?: string | undefined;
   readonly problem: Problem | null;
 };
 
@@ -22,7 +24,10 @@ let lastId = 0;
 /** A dialog that gets this waits for the end, so that a refused form keeps its input. */
 export type Started = { readonly ended: Promise<Change> };
 
-/** Runs a change, and shows its progress. It stays in view if it fails or warns; with `isKept`, until the next one. */
+/**
+ * Runs a change, and shows its progress. It stays in view if it fails or warns. `isKept` is for work on data, which stays
+ * in view until the next change. Leaving the page would undo such work, so the browser asks first.
+ */
 export function startChange(
   title: string,
   work: AsyncIterable<ChangeEvent> | Promise<unknown>,
@@ -37,7 +42,11 @@ export function startChange(
     if (change.state === 'done' && change.warnings.length === 0 && !isKept)
       setTimeout(() => dismissChange(change.id), shownMs);
   };
-  return { ended: followChange(title, work instanceof Promise ? eventsOf(work) : work, show) };
+  const over = new AbortController();
+  if (isKept)
+    addEventListener('beforeunload', (event) => event.preventDefault(), { signal: over.signal });
+  const ended = followChange(title, work instanceof Promise ? eventsOf(work) : work, show);
+  return { ended: ended.finally(() => over.abort()) };
 }
 
 export function dismissChange(id: number): void {
@@ -68,10 +77,12 @@ export async function followChange(
   try {
     for await (const event of events) {
       if (event.kind === 'done') isDone = true;
+      else if (event.kind === 'warning' && event.code === 'DAEMON_STILL_WAITING')
+        change = { ...change, waiting: event.message };
       else if (event.kind === 'warning')
         change = { ...change, warnings: [...change.warnings, event.message] };
       else if (event.parentId === undefined)
-        change = { ...change, steps: [...steps.set(event.id, event).values()] };
+        change = { ...change, waiting: undefined, steps: [...steps.set(event.id, event).values()] };
       show(change, false);
     }
     if (!isDone) throw lostConnection(null);

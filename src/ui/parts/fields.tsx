@@ -45,7 +45,8 @@ export function MoreFields({
   readonly children: ReactNode;
 }): ReactNode {
   return (
-    <details open={isOpen}>
+    // A browser can only point at a wrong field that is in view.
+    <details open={isOpen} onInvalidCapture={(event) => (event.currentTarget.open = true)}>
       <summary>{title}</summary>
       <div className="more-fields">{children}</div>
     </details>

@@ -15,6 +15,10 @@ import { useCan } from '../data/session.ts';
 import { AskedPermits } from '../pages/application/asked-permits.tsx';
 import { useGitSources } from '../pages/git/controls.tsx';
 import { OutputButton } from '../pages/git/output.tsx';
+import { inspectDeployment, listRevisions } from '../../api/projects.ts';
+import { client } from '../data/client.ts';
+import { useRead } from '../data/query.ts';
+import { styledText } from '../data/styled-text.ts';
 
 const shownMax = 6;
 
@@ -97,13 +101,6 @@ function ProblemCard(props: {
         <span className="muted">
           began <Ago timeMs={first.sinceMs} />
         </span>
-        {first.subject.type === 'application' && service === undefined && (
-          <div className="actions">
-            <Link className="button" href={`${path}/logs?of=replaced`}>
-              Logs of replaced containers
-            </Link>
-          </div>
-        )}
         {service && (
           <div className="actions">
             <Link className="button" href={`${servicePath(service)}/logs`}>
@@ -115,7 +112,7 @@ function ProblemCard(props: {
           </div>
         )}
       </div>
-      {[first, ...more].map(
+      {[first, ...more.filter((one) => !isOfRelease || one.causedBy !== first.id)].map(
         (one) =>
           (!isExplainedByWhy(one) || service === undefined) && (
             <p key={one.id}>
@@ -131,8 +128,10 @@ function ProblemCard(props: {
             </p>
           ),
       )}
-      {service && [first, ...more].some((one) => one.subject.type === 'service') && (
+      {service && [first, ...more].some((one) => one.subject.type === 'service') ? (
         <Why service={service} isBrief />
+      ) : (
+        isOfRelease && pushed && <LastWords project={pushed} />
       )}
       {pushed && <AskedPermits project={pushed} />}
       {(actions.size > 0 || pushed) && (
@@ -161,6 +160,25 @@ function FixText({ problem }: { readonly problem: ClusterProblem }): ReactNode {
         ),
       )}
     </>
+  );
+}
+
+/** The last output of the containers that have made a deployment fail. */
+function LastWords({ project }: { readonly project: string }): ReactNode {
+  const canChange = useCan('change');
+  const read = async (signal: AbortSignal): Promise<readonly string[]> => {
+    const all = canChange ? await client.call(listRevisions, { project }, signal) : [];
+    const revision = all.find((one) => one.result === 'failed')?.number;
+    if (revision === undefined) return [];
+    return (await client.call(inspectDeployment, { project, revision }, signal)).failedOutput ?? [];
+  };
+  const lines = useRead(`last words ${project}`, read, { kinds: ['revision'] }).data ?? [];
+  return (
+    lines.length > 0 && (
+      <div className="why">
+        <pre>{hideSecrets(lines.map((one) => styledText(one).text).join('\n'))}</pre>
+      </div>
+    )
   );
 }
 

@@ -23,7 +23,7 @@ export function Progress({
   readonly change: Change;
   readonly children?: ReactNode;
 }): ReactNode {
-  const { title, state, steps, warnings, problem } = change;
+  const { title, state, steps, warnings, waiting, problem } = change;
   const shown =
     steps.length <= stepsMax ? steps : steps.filter((one) => one.status !== 'done').slice(0, stepsMax);
   return (
@@ -42,16 +42,19 @@ export function Progress({
               <i
                 className={`dot ${status === 'working' && state !== 'running' ? 'idle' : tones[status]}`}
               />
-              <span>{id}</span>
-              <span className="muted">
-                {text} {status === 'working' && currentBytes !== undefined && sizeText(currentBytes)}
-              </span>
+              <div>
+                <span>{id}</span>
+                <span className="muted">
+                  {text} {status === 'working' && currentBytes !== undefined && sizeText(currentBytes)}
+                </span>
+              </div>
               {details && <small>{withLocalDates(details)}</small>}
             </li>
           ))}
           {steps.length > shown.length && <li className="muted">{steps.length - shown.length} more</li>}
         </ul>
       )}
+      {state === 'running' && waiting !== undefined && <Note tone="info">{withCode(waiting)}</Note>}
       {warnings.map((warning, index) => (
         <Note key={index} tone="warn">
           {withCode(warning)}

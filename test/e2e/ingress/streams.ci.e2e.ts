@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createClient } from '../../../src/api/client.ts';
 import { createExec, startExec } from '../../../src/api/sessions.ts';
-import { asUser } from '../../../src/cli/daemon-client.ts';
+import { asUser } from '../../../src/cli/remote/as-user.ts';
 import { sshTransport } from '../../../src/cli/remote/ssh-transport.ts';
 import { tlsTransport } from '../../../src/cli/remote/tls-transport.ts';
 import { encodeFrame, frameTypes } from '../../../src/wire/frames.ts';

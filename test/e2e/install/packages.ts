@@ -84,3 +84,12 @@ export async function serveSsh(machine: Machine, key: string): Promise<void> {
       -o "SetEnv=$(env | grep ^FLOTILLA_ | tr '\\n' ' ')" </dev/null >/dev/null 2>&1`,
   );
 }
+
+/** Lets a machine with its own system log in to those of `serveSsh`. */
+export async function trustSsh(machine: Machine, key: string): Promise<void> {
+  await ok(
+    machine,
+    `echo "* $(cat ${key}.pub)" >/etc/ssh/ssh_known_hosts
+    printf 'IdentityFile ${key}\\nUserKnownHostsFile /dev/null\\n' >/etc/ssh/ssh_config`,
+  );
+}

@@ -41,7 +41,7 @@ test('an application is made from a repository, paused and cancelled, and has it
   await look('new-repository');
   await fill({ URL: url });
   await press(page, 'Add and deploy');
-  await row('#1').getByText('Failed', { exact: true }).waitFor();
+  await page.getByRole('table', { name: 'Runs' }).getByText('Failed', { exact: true }).waitFor();
   await press(page, 'Output of run 1');
   await page.getByRole('dialog').getByText('PAUSE').first().waitFor();
   await look('run-output');
@@ -73,7 +73,7 @@ test('an application is made from a repository, paused and cancelled, and has it
   await page.goto('/applications/chores/permits');
   await row('NET_ADMIN').waitFor();
   await open('Deployments', 'Repository');
-  await row('#3').getByText('Deployed', { exact: true }).waitFor();
+  await row('Revision 1').getByText('Deployed', { exact: true }).waitFor();
   await press(page, 'Pause');
   await see(page, 'Pushes are not deployed');
   for (const [before, after] of [
@@ -165,7 +165,7 @@ test('a repository is added with its variables and previews, and works at the fi
   await see(page, 'line 1 uses a variable that is not set');
   await fill({ Variables: '# Not committed.\nGREETING="hello there"' });
   await press(page, 'Add and deploy');
-  await row('#1').getByText('Deployed', { exact: true }).waitFor();
+  await row('Revision 1').getByText('Deployed', { exact: true }).waitFor();
   await expectVersion('notes', 'monday hello there');
   await open('Deployments', 'Previews');
   const preview = page.getByRole('article', { name: 'Preview of feature/cart' });
@@ -191,18 +191,20 @@ test('a variable is changed, and a release that crashes returns by itself', asyn
   await submit('Save');
   await press(page, 'Deploy again');
   await open('Deployments', 'Repository');
-  await row('#2').getByText('Deployed', { exact: true }).waitFor();
+  await page.getByRole('row').nth(2).waitFor();
+  await page.getByRole('row').nth(1).getByText('Deployed', { exact: true }).waitFor();
   await expectVersion('notes', 'monday morning');
   await push('Thursday', notes('echo a module is missing; exit 1'), 'Failed');
   await look('runs-failed');
   await press(page, 'Overview');
   await see(page, 'the application has returned to revision');
+  await page.getByRole('article', { name: /notes/ }).getByText('a module is missing').waitFor();
   await look('overview-release');
   expect(await page.getByRole('article', { name: /notes/ }).count()).toBe(1);
   await press(page, 'Output of the failed push of notes');
   await page.getByRole('dialog').getByText('a module is missing').first().waitFor();
   await press(page, 'Close');
-  await press(page, 'Logs of replaced containers');
+  await press(page, 'the log of replaced containers');
   await page.locator('.log').getByText('a module is missing').first().waitFor();
   await expectVersion('notes', 'monday morning');
 }, 240_000);

@@ -205,8 +205,9 @@ test('a refused schedule keeps its input, and the application is restored from a
   await press(page, 'Backups');
   await press(page, 'New schedule');
   await look('schedule-s3');
+  await page.getByText('Time and other settings').click();
   await field('Kind of storage').selectOption('other');
-  await fill({ Name: 'nightly', Repository: join(world.dir, 'backups') });
+  await fill({ Name$: 'nightly', Repository: join(world.dir, 'backups') });
   await field('I have a copy').check();
   for (const name of ['Rehearse', 'Create the repository']) await field(name).uncheck();
   await press(page, 'Save');
@@ -219,7 +220,8 @@ test('a refused schedule keeps its input, and the application is restored from a
   await page.getByRole('group', { name: 'Test offsite' }).getByText('Done', { exact: true }).waitFor();
   await look('backups');
   await press(page, 'New schedule');
-  await fill({ Name: 'nightly' });
+  await page.getByText('Time and other settings').click();
+  await fill({ Name$: 'nightly' });
   await see(page, 'nightly already backs up the application shop');
   await field('Name').first().and(page.locator(':invalid')).waitFor();
   await press(page, 'Cancel');
@@ -252,6 +254,12 @@ test('a refused schedule keeps its input, and the application is restored from a
   await look('restore');
   await submit('Restore');
   expect(await inWeb('cat /data/docs/note')).toBe('first\n');
+  await look('restore-progress');
+  expect((await world.ok(['app', 'history', '-p', 'shop'])).stdout).toMatch(/restored .*from snapshot/);
+  expect((await world.run(['status', 'shop', '--since=1h'])).stdout).toContain('restored from snapshot');
+  expect((await world.ok(['events', '--since=1h', '--until=0s'])).stdout).toContain(
+    'volume restore shop',
+  );
   await page.reload();
   await see(page, /Last proved restore: (?!never)/);
   await press(page, 'Remove schedule nightly');
@@ -262,6 +270,7 @@ test('a refused schedule keeps its input, and the application is restored from a
 test('dumps of a volume are scheduled, and one is loaded', async () => {
   await press(page, 'New schedule');
   await field('What to back up').selectOption('volume shop_data');
+  await page.getByText('Time and other settings').click();
   await fill({
     Name: 'dumps',
     'Command that prints': 'cat /data/docs/note',

@@ -8,7 +8,8 @@ import type { Caller } from '../../caller.ts';
 import { defaultDirOf } from '../../confine/own-dir.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
-import { pathsOf } from '../../../model/data/mount-kinds.ts';
+import { isRelativeBind, pathsOf } from '../../../model/data/mount-kinds.ts';
+import { badRequest } from '../../../base/bad-request.ts';
 
 export type DeployingCaller = Caller & Pick<CheckOptions, 'logins'>;
 export type GivenDeployment = Deployment &
@@ -68,10 +69,23 @@ export async function placed<Given extends GivenDeployment>(
   caller: Caller,
 ): Promise<Given> {
   const { project, isRemote, isConfined, restoredFrom } = deployment;
+  if (restoredFrom === undefined) refuseRelativeBinds(deployment);
   const isFromElsewhere = isRemote === true || isConfined === true || isLimited(caller.user);
   const hasPaths = Object.values(project.services).some((one) => pathsOf(one).length > 0);
   if (!isFromElsewhere || !hasPaths || restoredFrom !== undefined) return deployment;
   return (await import('../../project-files/places.ts')).onItsPlaces(context, deployment, caller);
+}
+
+/** Such a source would be created below the daemon's own directory. Errors: DAEMON_BAD_REQUEST. */
+function refuseRelativeBinds({ project }: Deployment): void {
+  for (const [name, { volumes = [] }] of Object.entries(project.services)) {
+    const mount = volumes.find(isRelativeBind);
+    if (mount !== undefined)
+      throw badRequest(
+        `service ${name} mounts ${JSON.stringify(mount.source ?? '')}, which is not an absolute path`,
+        'begin the source with /; on Windows, run the command in WSL2',
+      );
+  }
 }
 
 /** Every way to deploy passes here. Errors: DAEMON_NOT_PERMITTED if it is more than a deployer may have. */

@@ -22,6 +22,7 @@ import { confirm } from '../../prompt.ts';
 import { scheduleCommand } from './schedule.ts';
 import { storageCommand } from './storage.ts';
 import { followData } from './volume-data.ts';
+import { composeVerb } from '../../application/compose-verb.ts';
 
 const progressMs = { first: 1_500, next: 10_000 };
 
@@ -60,18 +61,27 @@ const rm = defineCommand('backup rm', runRm, (command) =>
   command.description('Remove a schedule, and keep its backups').argument('<name>'),
 );
 
+function ofCompose(name: string, original: 'backup' | 'backups' | 'restore'): Definition {
+  return composeVerb({ words: `backup ${name}`, original }, async (context, flags, { options }) =>
+    (await import('../../compose/backup.ts'))[original](context, flags, options),
+  );
+}
+
 export const backupCommand: Definition = defineGroup({
   name: 'backup',
-  about: 'Manage scheduled backups and their storage',
+  about: 'Schedule, make and restore backups',
   commands: {
     'accept-loss': async () => acceptLoss,
+    create: async () => ofCompose('create', 'backup'),
     history: async () => history,
     ls: async () => ls,
     recover: async () => recover,
+    restore: async () => ofCompose('restore', 'restore'),
     resume: async () => resume,
     rm: async () => rm,
     run: async () => run,
     schedule: async () => scheduleCommand,
+    snapshots: async () => ofCompose('snapshots', 'backups'),
     storage: async () => storageCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },

@@ -10,6 +10,8 @@ import { callUpdating, optionKeyOf, resetFlag, resetsOf } from '../../reset-flag
 import { backupFlags } from './flags.ts';
 import { saveStorage } from './storage.ts';
 import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
+import { applicationOf } from '../../application/application.ts';
+import { listProjects } from '../../../api/projects.ts';
 
 type Source = BackupPlan['source'];
 
@@ -31,7 +33,10 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
         .option('--skip-weekly', "Don't also keep one backup for each of the last four weeks")
         .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
-        .option('-p, --application <name>', 'Back up this application with restic')
+        .option(
+          '-p, --application <name>',
+          'Back up this application with restic (default: that of this directory)',
+        )
         .option(
           '--rehearse',
           'With --application: restore each backup into an isolated copy, and remove that',
@@ -55,8 +60,11 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const named = hasSubject ? await sourceOf(options, context) : null;
   const client = await context.daemon();
   const present = (await client.call(listBackupSchedules, {})).find((one) => one.name === name);
-  const source =
-    named ?? (await sourceOf({ ...options, ...subjectOptions(present?.plan?.source) }, context));
+  const subject =
+    hasSubject || present !== undefined
+      ? subjectOptions(present?.plan?.source)
+      : await ofDirectory(context);
+  const source = named ?? (await sourceOf({ ...options, ...subject }, context));
   const cron = text(options['cron']) ?? present?.plan?.cron;
   if (cron === undefined) throw usage("give the time of the backups, such as --cron '0 3 * * *'");
   const reset = resetsOf(options, backupSettings);
@@ -83,6 +91,13 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     );
   await context.out.write(`${name}\n`);
   if (present === undefined && storage !== undefined) await context.err.write(nextSteps(name, source));
+}
+
+/** The flag for the application of the directory, if that is deployed. */
+async function ofDirectory(context: CliContext): Promise<Parsed['options']> {
+  const application = await applicationOf(context, {});
+  const all = await (await context.daemon()).call(listProjects, {});
+  return all.some((one) => one.name === application) ? { application } : {};
 }
 
 function nextSteps(name: string, source: Source): string {

@@ -11,40 +11,52 @@ import {
 } from '../../../model/revisions/variables.ts';
 import { formatFlag, textList, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
-import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
+import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup } from '../../define-group.ts';
 import { collectText } from '../../filters.ts';
 import { listText } from '../../print/rows.ts';
 import { readDotenvFiles } from './dotenv-files.ts';
+import { defineAppCommand, isAppName } from '../../application/app-command.ts';
+import { listProjects } from '../../../api/projects.ts';
+import { nearestWord } from '../../../base/nearest.ts';
 
 function declare(command: Command, about: string): Command {
   return command
     .description(about)
-    .argument('<app>')
+    .argument('[app]')
     .addOption(new Option('--for <set>', 'Whose variables').choices(variableSets).default('production'));
 }
 
-const set = defineCommand('env set', runSet, (command) =>
-  declare(command, 'Set variables of an application, for its next deployment')
-    .argument('[key=value...]', 'A key alone takes its value from your shell')
-    .option('--env-file <file>', 'Read variables from a file with the syntax of .env', collectText)
-    .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
-    .option('--inherit', "For tests and previews: give these keys production's values"),
-);
+/** Names of applications are in lower case, so a key in lower case needs `-p` if it comes first and has no value. */
+function isNamed({ args: [first] }: Parsed): boolean {
+  return first === '' || isAppName(first);
+}
 
-const ls = defineCommand('env ls', runLs, (command) =>
-  declare(command, 'List the variables of an application').option(...formatFlag),
-);
+const set = defineAppCommand('env set', runSet, {
+  isNamed,
+  declare: (command) =>
+    declare(command, 'Set variables of an application, for its next deployment')
+      .argument('[key=value...]', 'A key alone takes its value from your shell')
+      .option('--env-file <file>', 'Read variables from a file with the syntax of .env', collectText)
+      .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
+      .option('--inherit', "For tests and previews: give these keys production's values"),
+});
 
-const rm = defineCommand('env rm', runRm, (command) =>
-  declare(command, 'Remove variables of an application').argument('<key...>'),
-);
+const ls = defineAppCommand('env ls', runLs, {
+  declare: (command) => declare(command, 'List the variables of an application').option(...formatFlag),
+});
 
-const apply = defineCommand('env apply', runApply, (command) =>
-  command
-    .description('Deploy the running revision with the stored variables, and undo that if it fails')
-    .argument('<app>'),
-);
+const rm = defineAppCommand('env rm', runRm, {
+  isNamed,
+  declare: (command) => declare(command, 'Remove variables of an application').argument('<key...>'),
+});
+
+const apply = defineAppCommand('env apply', runApply, {
+  declare: (command) =>
+    command
+      .description('Deploy the running revision with the stored variables, and undo that if it fails')
+      .argument('[app]'),
+});
 
 export const envCommand: Definition = defineGroup({
   name: 'env',
@@ -92,7 +104,11 @@ async function change(
   variables: Readonly<Record<string, Variable | null>>,
 ): Promise<void> {
   const place = placeOf(parsed);
-  await (await context.daemon()).call(changeVariables, { ...place, body: { variables } });
+  const client = await context.daemon();
+  const [applications] = await Promise.all([
+    client.call(listProjects, {}),
+    client.call(changeVariables, { ...place, body: { variables } }),
+  ]);
   await context.out.write(
     Object.keys(variables)
       .map((name) => `${name}\n`)
@@ -104,6 +120,12 @@ async function change(
     previews:
       'The next run of each preview applies this change. To start one: flotilla git sync PREVIEW',
   };
+  const names = applications.map((one) => one.name);
+  if (!names.includes(place.project)) {
+    const nearest = nearestWord(place.project, names);
+    const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+    await context.err.write(`warning: no application named ${place.project} is deployed yet${guess}\n`);
+  }
   await context.err.write(`${next[place.set]}\n`);
 }
 

@@ -24,6 +24,7 @@ import { type Columns, listText, type Row } from '../../print/rows.ts';
 import { declareSettings, putSource, queuedText } from './git-settings.ts';
 import { failureText, reportCancelled } from './run-end.ts';
 import { listRevisions } from '../../../api/projects.ts';
+import { appVerb } from '../../application/app-command.ts';
 
 const withFormat = (command: Command): Command => command.option(...formatFlag);
 
@@ -31,57 +32,64 @@ export const gitCommand: Definition = defineGroup({
   name: 'git',
   about: 'Deploy applications from git repositories',
   commands: {
-    ...verb(
+    ...appVerb(
       'git add',
       'Deploy an application from a repository, now and after each push',
       putSource.bind(null, false),
-      (one) => declareSettings(one.argument('<name>').argument('<url>')),
+      { declare: (one) => declareSettings(one.argument('<url>')), isNamed: isNameBeforeUrl },
     ),
-    ...verb(
+    ...appVerb(
       'git update',
       'Change the settings of a repository, and deploy it again if they need that',
       putSource.bind(null, true),
-      (one) =>
-        declareSettings(one.argument('<name>').argument('[url]'))
-          .option('--env-rm <name...>', 'Remove variables or secrets')
-          .option('--no-test-egress', 'Keep the test inside its own networks')
-          .option('--no-push', "Don't push images")
-          .option('--no-previews', 'Remove all previews with their data, and make no more')
-          .option('--no-webhook', 'Refuse webhooks, and forget their secret'),
+      {
+        isNamed: isNameBeforeUrl,
+        declare: (one) =>
+          declareSettings(one.argument('[url]'))
+            .option('--env-rm <name...>', 'Remove variables or secrets')
+            .option('--no-test-egress', 'Keep the test inside its own networks')
+            .option('--no-push', "Don't push images")
+            .option('--no-previews', 'Remove all previews with their data, and make no more')
+            .option('--no-webhook', 'Refuse webhooks, and forget their secret'),
+      },
     ),
     ...verb('git ls', 'List repositories', list, withFormat),
-    ...verb('git previews', 'List the previews of branches', previews, (one) =>
-      withFormat(one.argument('<name>')),
-    ),
-    ...verb('git runs', 'List the last runs', runs, (one) => withFormat(one.argument('<name>'))),
-    ...verb('git logs', 'Show the output of a run, by default of the newest one', logs, (one) =>
-      one
-        .argument('<name>')
-        .argument('[run]')
-        .option('-f, --follow', 'Follow it to its end, and fail if it does'),
-    ),
-    ...verb('git sync', 'Deploy the newest commit now', sync, (one) =>
-      one
-        .argument('<name>')
-        .option(
-          '--ref <tag-or-commit>',
-          'Deploy this in place of the newest commit, until the next push',
-        )
-        .option('-d, --detach', "Don't wait for the run"),
-    ),
-    ...verb('git pause', 'Stop deploying pushes', pause, (one) => one.argument('<name>')),
-    ...verb('git resume', 'Deploy pushes again, including those of the pause', resume, (one) =>
-      one.argument('<name>'),
-    ),
-    ...verb('git cancel', 'Cancel the runs in progress, and undo their rollout', cancel, (one) =>
-      one.argument('<name>'),
-    ),
-    ...verb('git rm', 'Stop deploying from a repository; the application keeps running', remove, (one) =>
-      one.argument('<name>'),
-    ),
+    ...appVerb('git previews', 'List the previews of branches', previews, { declare: withFormat }),
+    ...appVerb('git runs', 'List the last runs', runs, { declare: withFormat }),
+    ...appVerb('git logs', 'Show the output of a run, by default of the newest one', logs, {
+      isNamed: isNameBeforeRun,
+      declare: (one) =>
+        one.argument('[run]').option('-f, --follow', 'Follow it to its end, and fail if it does'),
+    }),
+    ...appVerb('git sync', 'Deploy the newest commit now', sync, {
+      declare: (one) =>
+        one
+          .option(
+            '--ref <tag-or-commit>',
+            'Deploy this in place of the newest commit, until the next push',
+          )
+          .option('-d, --detach', "Don't wait for the run"),
+    }),
+    ...appVerb('git pause', 'Stop deploying pushes', pause),
+    ...appVerb('git resume', 'Deploy pushes again, including those of the pause', resume),
+    ...appVerb('git cancel', 'Cancel the runs in progress, and undo their rollout', cancel),
+    ...appVerb('git rm', 'Stop deploying from a repository; the application keeps running', remove),
   },
   aliases: { list: 'ls', remove: 'rm' },
 });
+
+function isNameBeforeUrl({ args }: Parsed): boolean {
+  return args.length > 1 || !/[:/]/.test(args[0] ?? '');
+}
+
+/** A number alone is that of a run, unless an application has it as its name. */
+async function isNameBeforeRun(
+  { args: [first = '', run] }: Parsed,
+  context: CliContext,
+): Promise<boolean> {
+  if (run !== undefined || !/^\d+$/.test(first)) return true;
+  return (await (await context.daemon()).call(listGitSources, {})).some((one) => one.project === first);
+}
 
 async function list({ options }: Parsed, context: CliContext): Promise<void> {
   const sources = await (await context.daemon()).call(listGitSources, {});

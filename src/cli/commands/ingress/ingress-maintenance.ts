@@ -3,21 +3,20 @@ import { AppError } from '../../../base/app-error.ts';
 import { proxyProblemText } from '../../../model/ingress/routes.ts';
 import { usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
-import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
+import type { Definition, Parsed } from '../../define-command.ts';
 import { collectText } from '../../filters.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../../reset-flag.ts';
+import { defineAppCommand } from '../../application/app-command.ts';
 
-export const ingressMaintenanceCommand: Definition = defineCommand(
-  'ingress maintenance',
-  run,
-  (command) =>
+export const ingressMaintenanceCommand: Definition = defineAppCommand('ingress maintenance', run, {
+  declare: (command) =>
     resetFlag(command, maintenanceSettings)
       .description('Switch the maintenance page of an application on or off')
       .argument('<on|off>')
-      .argument('<application>')
+      .argument('[app]')
       .option('--allow <subnet>', 'Still let this address or subnet in; can be repeated', collectText),
-);
+});
 
 async function run(
   { args: [state, project = ''], options }: Parsed,

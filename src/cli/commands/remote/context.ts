@@ -26,6 +26,11 @@ import {
   type StoredContext,
 } from '../../remote/contexts.ts';
 import { endpointOf, storeCa } from '../../remote/endpoint.ts';
+import { linkServer, withApplication } from '../../application/application.ts';
+import { findLink, removeLink } from '../../application/links.ts';
+import { readTextInput } from '../../open-input.ts';
+import { prompt } from '../../prompt.ts';
+import { storeToken, tokenOf } from '../../remote/tokens.ts';
 
 type Env = CliContext['env'];
 
@@ -36,6 +41,10 @@ const withEndpoint = (command: Command): Command =>
     .option(
       '--docker <endpoint>',
       'The address of its daemon: host=ssh://USER@HOST, or host=https://HOST:PORT[,ca=FILE]',
+    )
+    .option(
+      '--token-file <file>',
+      'A file with your access token for that server; - reads standard input',
     );
 
 const copyHint = 'copy the output of `flotilla context ls`, and create the context on the other machine';
@@ -52,6 +61,9 @@ export const contextCommand: Definition = defineGroup({
         .argument('[contexts...]')
         .option('-f, --format <format>', "json or 'TEMPLATE', a Go template"),
     ),
+    ...verb('context link', "Send this checkout's everyday commands to a context", runLink, (command) =>
+      withApplication(command.argument('<context>')),
+    ),
     ...verb('context ls', 'List contexts', runList, (command) =>
       command.option(...formatFlag).option('-q, --quiet', 'Only print their names'),
     ),
@@ -63,7 +75,10 @@ export const contextCommand: Definition = defineGroup({
     ...verb('context show', 'Print the name of the current context', async (_, { env, out }) =>
       out.write(`${currentContextName(env)}\n`),
     ),
-    ...verb('context update', 'Change a context', runUpdate, withEndpoint),
+    ...verb('context unlink', 'Forget the server and the application of this checkout', runUnlink),
+    ...verb('context update', 'Change a context', runUpdate, (command) =>
+      withEndpoint(command).option('--no-token', 'Forget its access token'),
+    ),
     ...verb('context use', 'Make a context the current one', runUse, (command) =>
       command.argument('<context>'),
     ),
@@ -72,14 +87,9 @@ export const contextCommand: Definition = defineGroup({
   notYet: { export: copyHint, import: copyHint },
 });
 
-async function runCreate(
-  { args: [name = ''], options }: Parsed,
-  { env, cwd, out, err }: CliContext,
-): Promise<void> {
-  if (!/^[a-zA-Z0-9][\w.+-]+$/.test(name))
-    throw usage(`"${name}" is not a valid name: use two or more letters, digits and _ . + -`);
-  if (name === defaultContext || findContext(env, name) !== null)
-    throw failure(`context "${name}" exists already`, `flotilla context update ${name}`);
+async function runCreate({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const { env, cwd, out, err } = context;
+  checkNewName(env, name);
   const [from, endpoint] = [text(options['from']), text(options['docker'])];
   if (from !== null && endpoint !== null) throw usage('--from and --docker exclude each other');
   const copied = endpoint === null ? contextNamed(env, from ?? currentContextName(env)) : null;
@@ -87,30 +97,78 @@ async function runCreate(
     copied === null
       ? await endpointOf(endpoint ?? '', cwd)
       : { ...copied, ca: await readTextIfThere(caFileOf(env, copied.name)) };
+  const token = (await givenToken(options, context)) ?? (copied && tokenOf(env, copied.name));
   await storeCa(env, name, ca);
-  await store(env, { name, host, description: text(options['description']) ?? '', meta: {} });
+  await storeContext(env, { name, host, description: text(options['description']) ?? '', meta: {} });
+  storeToken(env, name, token);
   await out.write(`${name}\n`);
-  await err.write(`Created context "${name}". To choose it: flotilla context use ${name}\n`);
+  await err.write(
+    `Created context "${name}". To use it in this checkout: flotilla context link ${name}\n`,
+  );
 }
 
-async function runUpdate(
-  { args: [name = ''], options }: Parsed,
-  { env, cwd, out }: CliContext,
-): Promise<void> {
+async function runUpdate({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const { env, cwd, out } = context;
   const before = storedNamed(env, name);
   const given = text(options['docker']);
   const endpoint = given === null ? null : await endpointOf(given, cwd);
+  const token =
+    (await givenToken(options, context)) ?? (options['token'] === false ? null : tokenOf(env, name));
   if (endpoint !== null) await storeCa(env, name, endpoint.ca);
-  await store(env, {
+  await storeContext(env, {
     ...before,
     host: endpoint?.host ?? before.host,
     description: text(options['description']) ?? before.description,
   });
+  storeToken(env, name, token);
   await out.write(`${name}\n`);
 }
 
+/** Errors: CLI_USAGE, CLI_CONTEXT. */
+export function checkNewName(env: Env, name: string): void {
+  if (!/^[a-zA-Z0-9][\w.+-]+$/.test(name))
+    throw usage(`"${name}" is not a valid name: use two or more letters, digits and _ . + -`);
+  if (name === defaultContext || findContext(env, name) !== null)
+    throw failure(`context "${name}" exists already`, `flotilla context update ${name}`);
+}
+
+export function storedContexts(env: Env): StoredContext[] {
+  const dir = storeDir(env, 'meta');
+  const stored = listDirSync(dir).flatMap((one) => readContext(`${dir}/${one}`) ?? []);
+  return stored.toSorted((a, b) => compareText(a.name, b.name));
+}
+
+async function givenToken(options: Parsed['options'], context: CliContext): Promise<string | null> {
+  const file = text(options['tokenFile']);
+  if (file === null) return null;
+  if (options['token'] === false) throw usage('--token-file and --no-token exclude each other');
+  const given = await (file === '-' && context.stdin.isTTY
+    ? prompt(context, 'Access token: ', { isHidden: true })
+    : readTextInput(file, context, { what: 'a token', maxBytes: 4096 }));
+  if (/^[\w-]+$/.test(given.trim())) return given.trim();
+  throw usage(
+    '--token-file takes an access token, and nothing else',
+    'an admin gets one with: flotilla user token create --quiet USER',
+  );
+}
+
+async function runLink({ args: [server = ''], options }: Parsed, context: CliContext): Promise<void> {
+  contextNamed(context.env, server);
+  await linkServer(context, server, text(options['projectName']));
+}
+
+async function runUnlink(_: Parsed, context: CliContext): Promise<void> {
+  const link = findLink(context);
+  if (link === null) throw failure(`${context.cwd} has no link`, 'run this in the linked checkout');
+  removeLink(context.env, link);
+  await context.out.write(`${link.directory}\n`);
+}
+
 /** What Docker has stored besides is kept. */
-async function store(env: Env, { name, host, description, meta }: StoredContext): Promise<void> {
+export async function storeContext(
+  env: Env,
+  { name, host, description, meta }: StoredContext,
+): Promise<void> {
   const endpoints = recordIn(meta, 'Endpoints') ?? {};
   const content = {
     ...meta,
@@ -156,14 +214,13 @@ async function runRemove({ args: names, options }: Parsed, { env, out }: CliCont
   for (const name of names) {
     if (name === current) await choose(env, defaultContext);
     for (const part of ['meta', 'tls'] as const) await removeTree(contextDir(env, part, name));
+    storeToken(env, name, null);
     await out.write(`${name}\n`);
   }
 }
 
 async function runList({ options }: Parsed, { env, out }: CliContext): Promise<void> {
-  const dir = storeDir(env, 'meta');
-  const stored = listDirSync(dir).flatMap((one) => readContext(`${dir}/${one}`) ?? []);
-  const all = [ownContext(env), ...stored.toSorted((a, b) => compareText(a.name, b.name))];
+  const all = [ownContext(env), ...storedContexts(env)];
   if (options['quiet'] === true) return out.write(all.map((one) => `${one.name}\n`).join(''));
   const format = String(options['format']);
   const current = currentContextName(env);

@@ -3,12 +3,19 @@ import { inspectNode, listNodes, type NodeSummary } from '../../../api/nodes.ts'
 import { createJoinToken, getUnlockKey } from '../../../api/swarm.ts';
 import { absolutePath } from '../../../base/absolute-path.ts';
 import { AppError, isAppError } from '../../../base/app-error.ts';
-import { type Package, readPackage, runPackaging } from '../../../os/programs/packaging.ts';
+import {
+  copyArchitecture,
+  type Package,
+  packageHint,
+  readPackage,
+  runPackaging,
+} from '../../../os/programs/packaging.ts';
 import { realClock } from '../../../os/real-clock.ts';
 import { text, textList, usage } from '../../compose/options.ts';
 import type { ApiClient, CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { collectText } from '../../filters.ts';
+import { remoteOf } from '../../remote/contexts.ts';
 
 const sshFlag = [
   '-o, --ssh-option <option>',
@@ -50,10 +57,25 @@ async function runAdd(
   if (!/^[^\s-]\S*$/.test(destination)) throw usage(`"${destination}" is not [USER@]HOST`);
   const file = text(options['package']);
   const given = file === null ? null : await readPackage(absolutePath(file, context.cwd));
+  if (given === null && copyArchitecture() === null)
+    throw failure(
+      'this installation only has the command, so a server needs a package',
+      packageHint('amd64'),
+    );
   const path = given?.path ?? '';
   const role = options['role'] === 'manager' ? 'manager' : 'worker';
   const client = await context.daemon();
-  const { token, address } = await client.call(createJoinToken, { body: { role } });
+  const { token, address } = await client
+    .call(createJoinToken, { body: { role } })
+    .catch((error: unknown) => {
+      // `swarm` does not follow the link of a checkout.
+      const name = context.env['DOCKER_CONTEXT'];
+      if (!isAppError(error, 'DAEMON_NOT_IN_CLUSTER') || client.machine === undefined) throw error;
+      const hint = name
+        ? `flotilla --context ${name} swarm init`
+        : `flotilla --host ${remoteOf(context.env)?.address} swarm init`;
+      throw new AppError({ ...error.toJSON(), hint });
+    });
   const isDone = await runPackaging(['over-ssh.sh', destination, path, ...sshArguments(options)], {
     ...context.env,
     NODE_ID: undefined,

@@ -14,6 +14,7 @@ import { keptVolume } from './move.ts';
 import { type Location, locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './rescue.ts';
 import { recordedOwner } from '../../../model/access/ownership.ts';
+import { removalRecords } from '../../../model/removed-applications.ts';
 
 export type Dropping = Pick<DownOptions, 'projectName' | 'anonymousVolumes'>;
 
@@ -24,10 +25,17 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
     return false;
   if (!supports(get(view, 'node', nodeId), 'keptVolumes')) return false;
   return (
+    isBeingRemoved(view, projectName) ||
     backupScheduleOf(view, name) !== undefined ||
     (applicationScheduleOf(view, projectName) !== undefined && !isVolumeLeftOut(view, volume)) ||
     standbyNamed(view, name)?.record.copy !== undefined
   );
+}
+
+/** `app rm` keeps all the data of an application. */
+function isBeingRemoved(view: View, projectName: string | null): boolean {
+  const removal = recordOf(view, removalRecords, projectName ?? '')?.value;
+  return removal !== undefined && removal.untilMs === undefined;
 }
 
 /** The records to store with these changes. A node renames a removed volume to such a record, and deletes nothing. */
@@ -63,7 +71,8 @@ export function replacedAfterDown(
   view: View,
   { projectName, removeVolumes, services }: DownOptions,
 ): { readonly changes: readonly Change[]; readonly left: readonly string[] } {
-  if (!removeVolumes || services.length > 0) return { changes: [], left: [] };
+  if (!removeVolumes || services.length > 0 || isBeingRemoved(view, projectName))
+    return { changes: [], left: [] };
   const names = volumesOfProject(view, projectName).map((one) => one.name);
   const replaced = allOf(view, 'volume').filter(
     (one) =>
@@ -81,14 +90,15 @@ export function replacedAfterDown(
 
 /** The slots of an application whose anonymous volumes have a backup schedule or a standby copy. */
 export function slotsToSetAside(view: View, projectName: string): Location[] {
-  const isScheduled = applicationScheduleOf(view, projectName) !== undefined;
+  const isAllKept =
+    applicationScheduleOf(view, projectName) !== undefined || isBeingRemoved(view, projectName);
   const copied = standbysOf(view).flatMap(({ record, group }) =>
     record.copy === undefined ? [] : group.slots,
   );
   return locationsOf(view, projectName).filter(
     (one) =>
       one.kind === 'anonymous' &&
-      (isScheduled || copied.includes(slotOf(one))) &&
+      (isAllKept || copied.includes(slotOf(one))) &&
       supports(get(view, 'node', one.nodeId), 'keptVolumes'),
   );
 }

@@ -7,7 +7,7 @@ import type { Application } from '../../data/status.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
 import { editOverride } from './add-domain.tsx';
 
-const titles: Readonly<Record<DatabaseKind, string>> = {
+export const databaseTitles: Readonly<Record<DatabaseKind, string>> = {
   postgres: 'PostgreSQL',
   mariadb: 'MariaDB',
   redis: 'Redis',
@@ -24,7 +24,7 @@ export function AddDatabase({
   const add = (form: FormData): Started => {
     const database = databaseKinds.find((one) => one === fieldOf(form, 'database')) ?? 'postgres';
     const edit = { kind: 'add-database', database, service: fieldOf(form, 'service') } as const;
-    return startChange(`Add ${titles[database]}`, editOverride(name, edit));
+    return startChange(`Add ${databaseTitles[database]}`, editOverride(name, edit));
   };
   if (likely === undefined || !isAdmin) return null;
   return (
@@ -44,7 +44,7 @@ export function AddDatabase({
           <select name="database">
             {databaseKinds.map((one) => (
               <option key={one} value={one}>
-                {titles[one]}
+                {databaseTitles[one]}
               </option>
             ))}
           </select>

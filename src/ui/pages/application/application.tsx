@@ -29,6 +29,7 @@ import { RunningVersion } from './running-version.tsx';
 const Graph = lazy(async () => ({ default: (await import('./graph.tsx')).Graph }));
 const History = lazy(async () => ({ default: (await import('./history.tsx')).History }));
 const Variables = lazy(async () => ({ default: (await import('./variables.tsx')).Variables }));
+const Additions = lazy(async () => ({ default: (await import('./additions.tsx')).Additions }));
 const Permits = lazy(async () => ({ default: (await import('./permits.tsx')).Permits }));
 const Editor = lazy(async () => ({ default: (await import('../editor/editor.tsx')).Editor }));
 const Runs = lazy(async () => ({ default: (await import('../git/runs.tsx')).Runs }));
@@ -152,6 +153,13 @@ export function ApplicationPage({
               group: 'Configuration',
               view: <Variables project={project} source={source} />,
             },
+            canEdit &&
+              exists && {
+                path: 'domains',
+                title: 'Domains and databases',
+                group: 'Configuration',
+                view: <Additions project={project} />,
+              },
             canEdit && { path: 'backups', title: 'Backups', view: <Backups project={project} /> },
             canEdit &&
               isAdmin && {

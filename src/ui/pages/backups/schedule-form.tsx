@@ -15,7 +15,7 @@ import { client } from '../../data/client.ts';
 import { useApplications } from '../../data/cluster.ts';
 import { useQuery } from '../../data/query.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
-import { Choice, Field } from '../../parts/fields.tsx';
+import { Choice, Field, MoreFields } from '../../parts/fields.tsx';
 import { isAnonymous } from '../volumes/volumes.tsx';
 import { DumpFields, dumpOf } from './dump-fields.tsx';
 import { RehearsalFields, rehearsalOf } from './rehearsal-fields.tsx';
@@ -49,13 +49,7 @@ export function NewSchedule({ project }: Props): ReactNode {
       verb="Save"
       onConfirm={(form) => startChange(`Schedule ${fieldOf(form, 'name')}`, create(form))}
     >
-      <NameField project={project} />
-      <SourceFields project={project} />
-      <TimeFields />
-      <StorageChoice newStorage={<StorageFields />} />
-      <Choice name="runNow" defaultChecked>
-        Make the first backup now
-      </Choice>
+      <ScheduleFields project={project} />
     </DialogButton>
   );
 }
@@ -129,7 +123,8 @@ function NameField({ project }: Props): ReactNode {
   );
 }
 
-function SourceFields({ project }: Props): ReactNode {
+/** Asks what to back up and where to. All other fields have defaults, and are folded away. */
+function ScheduleFields({ project }: Props): ReactNode {
   const [chosen, choose] = useState<string | null>(null);
   const all = useApplications().data?.map((one) => one.name);
   const volumes = (useQuery(listClusterVolumes, {}, { kinds: ['volume'] }).data ?? [])
@@ -159,8 +154,16 @@ function SourceFields({ project }: Props): ReactNode {
           {group('One volume', 'volume', volumes)}
         </select>
       </label>
-      {kind === 'application' && <RehearsalFields present={{}} />}
-      {kind === 'volume' && <DumpFields verb="print" />}
+      <StorageChoice newStorage={<StorageFields />} />
+      <MoreFields title="Time and other settings (by default, now and each night at 03:00)">
+        <NameField project={project} />
+        <TimeFields />
+        {kind === 'application' && <RehearsalFields present={{}} />}
+        {kind === 'volume' && <DumpFields verb="print" />}
+        <Choice name="runNow" defaultChecked>
+          Make the first backup now
+        </Choice>
+      </MoreFields>
     </>
   );
 }

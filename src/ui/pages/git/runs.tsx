@@ -15,6 +15,7 @@ import { Table } from '../../parts/table.tsx';
 import { AskedPermits } from '../application/asked-permits.tsx';
 import { DeployAgain, GitFields, lastSaved, RunBadge, saveRepository } from './controls.tsx';
 import { LinkedOutput, OutputButton } from './output.tsx';
+import { listRevisions, type Revision } from '../../../api/projects.ts';
 
 type Props = { readonly source: api.GitSource };
 
@@ -22,6 +23,7 @@ type Props = { readonly source: api.GitSource };
 export function Runs({ source }: Props): ReactNode {
   const { project, url, branch, problem } = source;
   const canChange = useCan('change');
+  const revisions = useQuery(listRevisions, { project }, { kinds: ['revision'] }).data ?? [];
   return (
     <>
       <div className="toolbar">
@@ -49,7 +51,7 @@ export function Runs({ source }: Props): ReactNode {
               rows={runs}
               keyOf={(one) => String(one.number)}
               columns={[
-                { title: 'Run', cell: summaryOf },
+                { title: 'Run', cell: (one) => summaryOf(one, revisions) },
                 { title: 'Status', cell: (one) => <RunBadge run={one} /> },
                 { title: 'Started', kind: 'wide', cell: (one) => <Ago timeMs={one.createdMs} /> },
                 canChange && {
@@ -68,10 +70,16 @@ export function Runs({ source }: Props): ReactNode {
   );
 }
 
-function summaryOf({ number, commit, tag, subject, message }: GitRun): ReactNode {
+/** A run has the number of the revision that it has made, as in the history. */
+function summaryOf(
+  { number, commit, tag, subject, message }: GitRun,
+  revisions: readonly Revision[],
+): ReactNode {
+  const made = revisions.find((one) => one.run === number && one.commit === commit);
   return (
     <>
-      #{number} <span className="mono">{tag ?? commit?.slice(0, 7)}</span> {subject}
+      {made && `Revision ${made.number} · `}
+      <span className="mono">{tag ?? commit?.slice(0, 7)}</span> {subject}
       {message !== undefined && <small>{withCode(message.split('\n', 1)[0] ?? '')}</small>}
     </>
   );
