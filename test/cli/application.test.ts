@@ -182,7 +182,7 @@ test.for([
   expect((await laptop().run(line)).text).toContain(meant);
 });
 
-test.for(['build .', 'setup root@far', 'cp web:/a C:\\a'])(
+test.for(['build .', 'deploy', 'setup root@far', 'cp web:/a C:\\a'])(
   'on Windows, `%s` points to WSL2',
   async (line) => {
     const { platform } = process;

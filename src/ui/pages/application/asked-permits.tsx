@@ -22,7 +22,8 @@ export function AskedPermits(props: Props): ReactNode {
 function OfLastRun({ project, given = [] }: Props): ReactNode {
   const [run] = useQuery(listGitRuns, { project }, { kinds: ['record'] }).data ?? [];
   const permits = (run?.permits ?? []).filter((one) => !given.includes(one));
-  if (permits.length === 0) return null;
+  // `flotilla deploy` asks for its permits itself, and only that command has its files.
+  if (permits.length === 0 || run?.upload !== undefined) return null;
   const give = async (): Promise<void> => {
     await client.call(addPermits, { project, permits });
     await client.call(syncGitSource, { project });

@@ -27,6 +27,7 @@ import { Note, sentence } from '../../parts/notes.tsx';
 import { OutputButton } from '../git/output.tsx';
 import { resultBadges, revisionTitle } from './revision-title.ts';
 import { withLocalDates } from '../../data/format.ts';
+import { isAppError } from '../../../base/app-error.ts';
 
 const freshness: Freshness = { kinds: ['revision', 'task', 'record'] };
 
@@ -36,7 +37,11 @@ export function History({ project, source }: { readonly project: string } & Orig
   const [opened, setOpened] = useParameter('revision');
   const canChange = useCan('change');
   const readRuns = async (signal: AbortSignal) =>
-    source === undefined ? [] : client.call(listGitRuns, { project }, signal);
+    client
+      .call(listGitRuns, { project }, signal)
+      .catch((error: unknown) =>
+        isAppError(error, 'DAEMON_GIT_NOT_FOUND') ? [] : Promise.reject(error),
+      );
   const runs = useRead(`pushes ${project} ${source?.url}`, readRuns, { kinds: ['record'] }).data ?? [];
   return (
     <Loaded result={useQuery(listRevisions, { project }, { kinds: ['revision', 'service'] })}>
@@ -117,7 +122,7 @@ function PushCard({
   return (
     <article className="card revision" aria-label={`Run ${push.run}`}>
       <div className="card-head">
-        <h2>{push.subject ?? 'Push'}</h2>
+        <h2>{push.subject ?? 'Deployment'}</h2>
         <Badge status={resultBadges.failed} />
         <div className="actions">
           {canChange && (
@@ -243,9 +248,7 @@ function RollBack({
         The code goes back, and services that it lacks are removed. The stored variables, the domains and
         the databases stay as they are, and so does the data.{' '}
         {source === undefined ? (
-          <>
-            Files on disk stay as they are: correct them before the next <code>compose up</code>.
-          </>
+          <>Files on disk stay as they are: correct them before the next deployment.</>
         ) : (
           'The rollback stays until the next push is deployed.'
         )}
