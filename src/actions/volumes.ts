@@ -11,6 +11,7 @@ import { randomHexId } from '../base/ids.ts';
 import { waitUntil } from '../base/wait-until.ts';
 import type { Engine } from '../engine/engine.ts';
 import { isPathVolume } from '../model/data/path-volume.ts';
+import { ownDataLabels } from '../model/data/own-data.ts';
 import { hasLabel } from '../model/has-label.ts';
 import { anonymousLabel, slotLabel } from '../engine/volume/local-volumes.ts';
 import type { Queries } from '../manager/queries.ts';
@@ -169,6 +170,8 @@ function isInUse({ engine, queries }: Context, name: string): boolean {
 
 /** Neither `prune` nor a script that removes all dangling volumes gets such a volume. */
 function isNeeded(context: Context, volume: VolumeInfo): boolean {
+  // A node saves the data of a removed container before the store has a record of it.
+  if (ownDataLabels.path in volume.labels && copyLabels.of in volume.labels) return true;
   return isInUse(context, volume.name) || context.queries.isKeptVolume(onThisNode(context, volume));
 }
 

@@ -4,6 +4,7 @@ import { decideRestart, freshHistory, restartPolicyOf } from '../cluster/restart
 import { isExempt } from './exemptions.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
+import { containerKeepsData } from '../model/generated-keys.ts';
 import { leaseOf } from '../model/standby/lease.ts';
 import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '../model/task-object.ts';
 import { AwaitedPaths, pathMissingCode } from './awaited-paths.ts';
@@ -450,6 +451,8 @@ export class TaskDriver {
     const kept = mounts.flatMap((one) =>
       one.kind === 'volume' && keptAs(one.volumeName) ? one.volumeName : [],
     );
+    if (!task.removeVolumes && containerKeepsData(this.#container()?.labels ?? {}))
+      await engine.saveOwnData(this.#id(), null);
     await engine.containers.remove(this.#id(), {
       force: true,
       volumes: task.removeVolumes && kept.length === 0,

@@ -92,7 +92,19 @@ export async function failureEvidence(
   } catch {
     // The container has been removed.
   }
-  return evidenceOf(log, probe?.output ?? '');
+  return evidenceOf(
+    log,
+    probe === undefined ? '' : probe.output.trimEnd() + otherPorts(containers, containerId),
+  );
+}
+
+/** Names the ports of a container that listens on none of those that its image exposes. */
+function otherPorts(containers: Engine['containers'], containerId: string): string {
+  const exposed = containers.get(containerId)?.exposedPorts ?? [];
+  if (exposed.length === 0) return '';
+  const { open, local } = containers.listeningPorts(containerId);
+  const isExposed = [...open, ...local].some((port) => exposed.includes(`${port}/tcp`));
+  return isExposed || open.length === 0 ? '' : `; the container listens on ${open.join(', ')}`;
 }
 
 export function shownLine(text: string): string {

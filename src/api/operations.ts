@@ -25,6 +25,7 @@ import * as overrides from './overrides.ts';
 import * as permits from './permits.ts';
 import * as ping from './ping.ts';
 import * as portForward from './port-forward.ts';
+import * as ownData from './own-data.ts';
 import * as ownDirs from './own-dirs.ts';
 import * as projectFiles from './project-files.ts';
 import * as projects from './projects.ts';
@@ -76,7 +77,7 @@ export const operations: Readonly<Record<string, Named>> = {
   Node: operationsIn(ping, system, events, web),
   'Users and audit': operationsIn(users),
   Cluster: operationsIn(swarm),
-  'Between nodes': operationsIn(membership, needs, ownDirs),
+  'Between nodes': operationsIn(membership, needs, ownData, ownDirs),
   Store: operationsIn(store),
 };
 

@@ -17,7 +17,13 @@ export type DeployEvent =
   /** `files`: the paths of its compose files and env files; none if it comes from a revision. */
   | { readonly kind: 'loaded'; readonly project: Project; readonly files: readonly string[] }
   /** With a `question`, a user at a terminal gets the chance to stop the deployment. */
-  | { readonly kind: 'warning'; readonly message: string; readonly question?: string }
+  | {
+      readonly kind: 'warning';
+      readonly message: string;
+      /** A run shows it last, because the output of a build would bury it. */
+      readonly isForEnd?: boolean;
+      readonly question?: string;
+    }
   | BuildEvent
   /** Progress of a provider, of pushing a build cache, of copying built images to managers, and of the change. */
   | {

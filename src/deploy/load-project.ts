@@ -2,6 +2,7 @@ import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { nearestWord } from '../base/nearest.ts';
 import type { Deployment } from '../model/deployment.ts';
+import { withSharedSettings } from '../model/generated-keys.ts';
 import type { Project, Service } from '../model/project.ts';
 import { selectedServices } from '../graph/selection.ts';
 import { serviceHash } from '../spec/hash.ts';
@@ -112,7 +113,7 @@ export async function* loadProject(
   if (loaded.kind === 'failed' || hasError(diagnostics)) throw invalidProject(diagnostics, reader);
   if (diagnostics.length > 0) yield { kind: 'diagnostics', ...withSources(diagnostics, reader) };
   const inFiles = withoutServices(
-    loaded.project,
+    withSharedSettings(loaded.project),
     source.leftOut?.filter((one) => !named.includes(one)),
   );
   const checkoutDir = source.checkoutDir ?? source.revision?.source.checkoutDir;

@@ -25,6 +25,7 @@ import type {
   PruneFilters,
 } from '../model/image-facts.ts';
 import type { Credentials, CredentialSource } from '../os/registry-credentials.ts';
+import type { OwnData } from '../model/data/own-data.ts';
 import type { DiskUsage } from '../model/disk-usage.ts';
 import type { DiskUser, UnusedData } from '../model/problems/node-report.ts';
 import type { ContainerMemory } from '../model/problems/shortages.ts';
@@ -57,10 +58,22 @@ export type Engine = {
   readonly paths: (containerId: string) => ContainerPaths;
   /** The files that differ between a container and its image. */
   readonly fileChanges: (containerId: string) => AsyncIterable<FileChange>;
+  /** The databases and uploads among them. All that is written in the `named` paths counts, too. */
+  readonly ownData: (containerId: string, named?: readonly string[]) => Promise<OwnData[]>;
+  /** Copies one such place of a stopped container into a volume. null: all of them, into kept volumes. */
+  readonly saveOwnData: (containerId: string, wanted: OwnDataWanted | null) => Promise<void>;
   /** Gives `work` the directory of a read-only mount of an image. Errors: ENGINE_IMAGE_MISSING. */
   readonly withImageFiles: <T>(imageId: string, work: (root: string) => Promise<T>) => Promise<T>;
   /** Stops watching; containers keep running. */
   readonly close: () => Promise<void>;
+};
+
+/** A path, and the volume that it becomes. Without `labels`, or if that volume exists, the files are kept beside it. */
+export type OwnDataWanted = {
+  readonly path: string;
+  readonly name: string;
+  readonly key: string;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
 };
 
 /** A path of this machine that a container mounts. `isCreated`: a start makes a directory if there is nothing. */
@@ -278,6 +291,8 @@ export type Containers = {
   readonly files: (id: string) => Promise<ContainerFiles>;
   /** All its files as a tar archive, without those of its mounts. */
   readonly pack: (id: string) => AsyncIterable<Uint8Array>;
+  /** Gives `work` the directory of its files, without its mounts. It is neither started nor removed meanwhile. */
+  readonly withRoot: (id: string, work: (root: string) => Promise<void>) => Promise<void>;
   /** The IDs of its user. This mounts none of its paths. Errors: ENGINE_USER_UNKNOWN. */
   readonly user: (id: string) => Promise<{ readonly uid: number; readonly gid: number }>;
   /**

@@ -164,6 +164,8 @@ export async function openEngine(
     },
     paths: (id) => ({ ...opened.containers.paths(id), rootfs: snapshots.mountDirs(id) }),
     fileChanges: (id) => snapshots.changes(id),
+    ownData: async (id, named = []) => (await import('./own-data.ts')).findOwnData(engine, id, named),
+    saveOwnData: async (id, wanted) => (await import('./own-data.ts')).saveOwnData(engine, id, wanted),
     withImageFiles: async (imageId, work) => {
       // After a crash, it is removed like that of an unknown container.
       const id = randomHexId(random);

@@ -14,6 +14,7 @@ export function proxyOnDemand(options: ProxyOptions): Proxy {
     apply: async (state) => (await (state.services.length > 0 ? load() : ifThere()))?.apply(state),
     status: async () => (await ifThere())?.status() ?? { isRunning: false, error: null },
     command: async (line) => (await ifThere())?.command(line) ?? '',
+    visit: async (route, signal) => (await import('./visit.ts')).visit(options.settings, route, signal),
     history: async () => (await loaded)?.history() ?? [],
     async *accessLog(following) {
       yield* (await (following === null ? ifThere() : load()))?.accessLog(following) ?? [];

@@ -21,6 +21,8 @@ export type Proxy = {
   readonly status: () => Promise<ProxyStatus>;
   /** Sends one line to HAProxy's master socket; '' if it is not running. Errors: INGRESS_PROXY_FAILED. */
   readonly command: (line: string) => Promise<string>;
+  /** Requests a route once. Returns the status; null if there is no answer. */
+  readonly visit?: (route: VisitedRoute, signal: AbortSignal) => Promise<number | null>;
   /** How the requests of the last minutes have fared. */
   readonly history: () => Promise<readonly RouteHistory[]>;
   /** The lines of the access log: all past ones together; with a signal, new ones until it is aborted. */
@@ -31,6 +33,12 @@ export type Proxy = {
   readonly remove: () => Promise<void>;
   /** Stops watching it; it keeps running. */
   readonly close: () => Promise<void>;
+};
+
+export type VisitedRoute = {
+  readonly host: string;
+  readonly path: string;
+  readonly tls: { readonly kind: string };
 };
 
 /** `hasGap`: lines before these may have been overwritten. */

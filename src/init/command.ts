@@ -1,20 +1,37 @@
 import { type Folder, portIn } from './recipe.ts';
 import { listOf } from './template.ts';
 
-/** The command of the process `web` in a Procfile. */
-export function procfileCommand(folder: Folder): string | undefined {
-  return /^web:[ \t]*(\S.*)$/m.exec(folder.text('Procfile') ?? '')?.[1]?.trim();
+/** The commands of a Procfile, by the name of their process. */
+export function processesOf(folder: Folder): ReadonlyMap<string, string> {
+  const lines = (folder.text('Procfile') ?? '').matchAll(/^([A-Za-z][\w-]*)[ \t]*:[ \t]*(\S.*)$/gm);
+  return new Map([...lines].map(([, name = '', line = '']) => [name.toLowerCase(), line.trim()]));
 }
 
-/** A line for a shell as the value of CMD, in which the last program gets the container's signals. */
-export function commandOf(line: string): string {
-  if (/^[\w./@-]+(?: +[\w./@:=,-]+)*$/.test(line)) return listOf(line.split(/ +/));
-  // The text in quotes is hidden, so that it isn't taken for operators.
-  const bare = line.replace(/"(?:[^"\\]|\\.)*"|'[^']*'/g, (quoted) => '_'.repeat(quoted.length));
-  const [, before, last = ''] = /^(.*(?:&&|;)\s*|)([^;&|()]+)$/.exec(bare) ?? [];
-  if (before === undefined || /^(?:exec|fi|done|esac)\b/.test(last)) return listOf(['sh', '-c', line]);
-  const start = before.length + (/^(?:\w+=\S* +)*/.exec(last)?.[0].length ?? 0);
-  return listOf(['sh', '-c', `${line.slice(0, start)}exec ${line.slice(start)}`]);
+/** Whether a line means the same without a shell. */
+export function isPlain(line: string): boolean {
+  return /^(?!exec )[\w./@-]+(?: +[\w./@:=,-]+)*$/.test(line);
+}
+
+/** A line for a shell as the value of CMD. Bash gives its place to the last program, which so gets the signals. */
+export function commandOf(line: string, shell: 'bash' | 'sh' = 'bash'): string {
+  return listOf(isPlain(line) ? line.split(/ +/) : [shell, '-c', line]);
+}
+
+const development = new RegExp(
+  [
+    String.raw`(?:^|[\s/"'])(?:nodemon|(?:ts-)?node-dev|tsnd|webpack-dev-server|live-server|browser-sync|runserver\w*)(?![\w.-])`,
+    String.raw`\s--(?:watch|serve|reload|hot|hmr|inspect)\b`,
+    // A word after a flag is its value, as in `--env dev`.
+    String.raw`(?:^|\s)(?!(?:run|yarn|pnpm|cd|migrate) )\w[\w@/.-]* (?:dev|develop|watch|preview)(?:\s|$)`,
+    String.raw`(?:^|\s)(?:(?:vite|next|nuxt)(?: -.*)?$|parcel(?! build)|flask(?: -\S+ \S+)* run)`,
+    String.raw`\b(?:(?:react-scripts|react-app-rewired|craco|docusaurus|expo) start|(?:ng|nx|vite|vue-cli-service|webpack) serve)\b`,
+  ].join('|'),
+  'm',
+);
+
+/** Whether these lines start a server for development. */
+export function isForDevelopment(lines: string): boolean {
+  return development.test(lines);
 }
 
 /** The port that a command names. */

@@ -23,9 +23,8 @@ export function newFiles(folder: Folder, generated: Generated, options: Options)
   const names = folder.names('.');
   const secrets = secretFiles(folder, compose, options);
   const files = [...secrets.files];
-  if (dockerfile !== null) files.push({ path: 'Dockerfile', text: dockerfile });
-  if (!names.includes('.dockerignore'))
-    files.push({ path: '.dockerignore', text: dockerignoreOf(generated, options) });
+  if (dockerfile !== null) files.push({ path: inContext(generated, 'Dockerfile'), text: dockerfile });
+  files.push(...dockerignoreOf(folder, generated, options));
   if (port !== null && !overrideNames.some((one) => names.includes(one))) {
     const ports = { port: String(port), hostPort: String(hostPortOf(port)) };
     files.push({ path: 'compose.override.yaml', text: fill('compose.override.yaml', ports) });
@@ -38,10 +37,30 @@ export function hostPortOf(port: number): number {
   return port < 1024 ? 8080 : port;
 }
 
-/** A Dockerfile of the user may copy any file, so it only loses the passwords. */
-function dockerignoreOf({ dockerfile }: Generated, { isDotenvCommitted }: Options): string {
-  const dotenv = isDotenvCommitted ? '' : '.env';
-  return dockerfile === null ? `${dotenv}\n.env*.local\n`.trimStart() : fill('dockerignore', { dotenv });
+function inContext({ context }: Generated, name: string): string {
+  return context === '.' ? name : `${context}/${name}`;
+}
+
+/** A Dockerfile of the user may copy any committed file, so it only loses the passwords. */
+function dockerignoreOf(
+  folder: Folder,
+  generated: Generated,
+  { isDotenvCommitted }: Options,
+): NewFile[] {
+  const path = inContext(generated, '.dockerignore');
+  const [present, isOwn] = [folder.text(path), generated.dockerfile === null];
+  if (present === null && !isOwn) return [{ path, text: fill('dockerignore') }];
+  const dotenv = isOwn && isDotenvCommitted ? [] : ['.env'];
+  if (present === null) return [added(folder, path, [...dotenv, '.env*.local'])];
+  const wanted = isOwn ? dotenv : ['.env', '**/.env', '**/.env*.local'];
+  const lines = wanted.filter(
+    (one) => !ignoresDotenv(present, one.replace('**', 'dir').replace('*', '')),
+  );
+  return lines.length === 0 ? [] : [added(folder, path, lines)];
+}
+
+function added(folder: Folder, path: string, lines: readonly string[]): NewFile {
+  return { path, text: `${/[^\n]$/.test(folder.text(path) ?? '') ? '\n' : ''}${lines.join('\n')}\n` };
 }
 
 /** The passwords go into .env, which neither git nor the image may get. */
@@ -60,21 +79,16 @@ function secretFiles(folder: Folder, compose: string, { random, isDotenvCommitte
           `for Docker Compose, set ${missing.join(' and ')} in your shell`,
       ],
     };
-  const added = (path: string, lines: readonly string[]): NewFile => ({
-    path,
-    text: `${/[^\n]$/.test(folder.text(path) ?? '') ? '\n' : ''}${lines.join('\n')}\n`,
-  });
   const passwords = missing.map((name) => `${name}=${randomHexId(random)}`);
   const files = [
-    ...(ignoresDotenv(folder.text('.gitignore') ?? '') ? [] : [added('.gitignore', ['.env'])]),
-    { ...added('.env', passwords), isSecret: true },
-    ...(ignoresDotenv(folder.text('.dockerignore') ?? '.env') ? [] : [added('.dockerignore', ['.env'])]),
+    ...(ignoresDotenv(folder.text('.gitignore') ?? '') ? [] : [added(folder, '.gitignore', ['.env'])]),
+    { ...added(folder, '.env', passwords), isSecret: true },
   ];
   return { files, warnings: [] };
 }
 
 /** For a file at the top, git and Docker read their patterns alike. */
-function ignoresDotenv(text: string): boolean {
+function ignoresDotenv(text: string, path: string = '.env'): boolean {
   const rules = compileIgnore(readIgnoreFile(text.replace(/^.*\/[ \t]*$/gm, '')));
-  return rules.ok && isIgnored(rules.value, '.env');
+  return rules.ok && isIgnored(rules.value, path);
 }

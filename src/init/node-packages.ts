@@ -29,9 +29,12 @@ export function packagesOf(folder: Folder, manifest: JsonRecord): Packages {
   const manager = named ?? managersByLock[locks[0] ?? ''] ?? 'npm';
   const lock = locks.find((one) => managersByLock[one] === manager);
   const lockText = lock === undefined ? null : (folder.text(lock) ?? '');
-  const commands = commandsOf(manager, { version, lockText });
-  const hasWorkspaces =
-    manifest['workspaces'] !== undefined || /^packages:/m.test(folder.text('pnpm-workspace.yaml') ?? '');
+  // An open range, such as >=8, says less than the format of the lock file.
+  const engine = /^[~^=v]?(\d+(?:\.[\dx]+){0,2})$/.exec(
+    textIn(recordIn(manifest, 'engines') ?? {}, manager),
+  )?.[1];
+  const commands = commandsOf(manager, { version: version ?? engine, lockText });
+  const hasWorkspaces = isWorkspaceTop(folder);
   const settings = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', '.pnpmfile.cjs'];
   const others = locks.filter((one) => one !== lock);
   return {
@@ -55,6 +58,17 @@ export function packagesOf(folder: Folder, manifest: JsonRecord): Packages {
       ...(others.length > 0 ? [`The build uses ${manager}, and ignores ${others.join(' and ')}.`] : []),
     ],
   };
+}
+
+export function isWorkspaceTop(folder: Folder): boolean {
+  return (
+    /"workspaces"\s*:/.test(folder.text('package.json') ?? '') ||
+    /^packages:/m.test(folder.text('pnpm-workspace.yaml') ?? '')
+  );
+}
+
+export function hasLockFile(folder: Folder): boolean {
+  return folder.names('.').some((one) => Object.hasOwn(managersByLock, one));
 }
 
 const usualLocks: Readonly<Record<string, string>> = {
@@ -83,7 +97,10 @@ function commandsOf(
       prune: 'CI=true npm_config_store_dir=/cache pnpm prune --prod --ignore-scripts',
     };
   }
-  if (version?.startsWith('1.') ?? !/^__metadata:/m.test(lockText ?? '')) {
+  if (
+    (version === undefined ? undefined : /^1(?:\.|$)/.test(version)) ??
+    !/^__metadata:/m.test(lockText ?? '')
+  ) {
     const install = `yarn install --cache-folder /cache${ifLocked('--frozen-lockfile')}`;
     return {
       tool: `RUN npm install --global --force yarn@${version ?? '1'}`,
@@ -91,9 +108,11 @@ function commandsOf(
       prune: `${install} --production --ignore-scripts`,
     };
   }
+  // A newer Yarn would raise the format, which --immutable refuses.
+  const format = /^__metadata:\s+version: (\d+)/m.exec(lockText ?? '')?.[1] ?? '';
   return {
     tool:
-      `RUN npm install --global --force @yarnpkg/cli-dist@${version ?? '4'}\n` +
+      `RUN npm install --global --force @yarnpkg/cli-dist@${version ?? { 4: '2', 5: '3.1', 6: '3', 8: '4.12', 9: '4.14' }[format] ?? '4'}\n` +
       'ENV YARN_NODE_LINKER=node-modules YARN_GLOBAL_FOLDER=/cache',
     install: `yarn install${ifLocked('--immutable')}`,
     prune: null,
@@ -122,7 +141,7 @@ const codeNames: Readonly<Record<string, string>> = {
   jod: '22',
 };
 
-/** The major version of Node.js that the project asks for. */
+/** The major version of Node.js that the project asks for, or the exact one of `engines`, which installers check. */
 export function nodeVersionOf(folder: Folder, manifest: JsonRecord): string {
   const pinned = folder.text(firstFile(folder, ['.nvmrc', '.node-version']) ?? '.nvmrc') ?? '';
   const major =
@@ -130,9 +149,12 @@ export function nodeVersionOf(folder: Folder, manifest: JsonRecord): string {
     codeNames[/^\s*lts\/([a-z]+)/m.exec(pinned.toLowerCase())?.[1] ?? ''] ??
     /^node(?:js)? +(\d+)/m.exec(folder.text('.tool-versions') ?? '')?.[1] ??
     /^\d+/.exec(textIn(recordIn(manifest, 'volta') ?? {}, 'node'))?.[0];
-  if (major !== undefined) return major;
   const range = textIn(recordIn(manifest, 'engines') ?? {}, 'node');
-  return String(nodeVersions.find((one) => isInRange(one, range)) ?? /\d+/.exec(range)?.[0] ?? 24);
+  const exact = /^[=v~]?(\d+\.\d+(?:\.\d+)?)(?:\.x)?$/.exec(range)?.[1];
+  if (exact !== undefined && (major === undefined || exact.startsWith(`${major}.`))) return exact;
+  return (
+    major ?? String(nodeVersions.find((one) => isInRange(one, range)) ?? /\d+/.exec(range)?.[0] ?? 24)
+  );
 }
 
 /** Whether a range of npm allows the last release of a major version. */

@@ -1,6 +1,9 @@
-import { isRecord, type JsonRecord, parseJson, textIn, textMapIn } from '../base/record.ts';
-import { commandOf, portOfCommand, procfileCommand } from './command.ts';
-import { nodeVersionOf, type Packages, packagesOf } from './node-packages.ts';
+import { textIn } from '../base/record.ts';
+import { shellWord } from '../base/shell-word.ts';
+import { commandOf, isForDevelopment, isPlain, portOfCommand, processesOf } from './command.ts';
+import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './doubts.ts';
+import { type NodeProject, nodeProjectOf, withCalledScripts } from './node-project.ts';
+import { siteOf } from './node-site.ts';
 import {
   firstFile,
   type Folder,
@@ -10,59 +13,98 @@ import {
   unknownProject,
 } from './recipe.ts';
 import { siteRecipe } from './static-site.ts';
-import { fill, installLine, listOf } from './template.ts';
-
-type NodeProject = {
-  readonly folder: Folder;
-  readonly manifest: JsonRecord;
-  readonly scripts: Readonly<Record<string, string>>;
-  readonly packages: Packages;
-  readonly version: string;
-  /** Whether it depends on a package, also for development. */
-  readonly has: (name: string) => boolean;
-};
+import { buildStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
+import { fill, installLine } from './template.ts';
 
 /** null: the folder has no package.json. Errors: CLI_UNKNOWN_PROJECT. */
 export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
-  const text = folder.text('package.json');
-  if (text === null) return null;
-  const manifest = parseJson(text);
-  if (!isRecord(manifest))
-    throw unknownProject('package.json is not valid JSON', 'npm pkg get name shows the mistake');
-  const needed = { ...textMapIn(manifest, 'dependencies'), ...textMapIn(manifest, 'devDependencies') };
-  const project = {
-    folder,
-    manifest,
-    scripts: textMapIn(manifest, 'scripts'),
-    packages: packagesOf(folder, manifest),
-    version: nodeVersionOf(folder, manifest),
-    has: (name: string): boolean => Object.hasOwn(needed, name),
-  };
-  const start = startOf(project);
-  if (start !== null) return serverRecipe(project, start, options);
-  const site = project.scripts['build'] === undefined ? null : siteOf(project);
+  const project = nodeProjectOf(folder, options);
+  if (project === null) return null;
+  if (options.startCommand !== undefined) return serverRecipe(project, options.startCommand, options);
+  const own = ownStartOf(project);
+  const lines = withCalledScripts(own ?? '', project);
+  const unfit = own === undefined ? undefined : whyUnfit(lines, project);
+  const site = project.build === undefined ? null : siteOf(project);
+  const isOnlySite = site?.isSinglePage === false && !runsFile.test(lines);
+  if (own !== undefined && unfit === undefined && !isOnlySite)
+    return { ...serverRecipe(project, own, options), warnings: startDoubts(lines, project, options) };
+  const other = builtServerOf(project) ?? entryOf(project, lines);
+  const toName = `to name the command: ${options.suggest(`--start-command ${shellWord((site && other) ?? 'COMMAND')}`)}`;
   if (site !== null) {
+    const hasServer =
+      !isOnlySite && (other !== undefined || ['express', 'fastify', 'koa', 'hono'].some(project.has));
     const recipe = siteRecipe({
       title: `a static build into ${site.dir}/ (Node.js ${project.version}, ${project.packages.manager})`,
-      build: buildStage(project, null),
-      source: `--from=build /app/${site.dir}`,
+      build: buildStage(project, null, options),
+      source: `--from=build ${project.workDir}/${site.dir}`,
       isSinglePage: site.isSinglePage,
     });
-    return { ...recipe, notes: project.packages.notes };
+    const warnings = hasServer
+      ? [`the project also seems to have a server, which is not started; ${toName}`]
+      : [];
+    return { ...recipe, needsTop: project.workDir !== '/app', notes: project.packages.notes, warnings };
   }
-  const entry = entryOf(project);
-  if (entry !== undefined) return serverRecipe(project, `node ${entry}`, options);
-  throw unknownProject(
-    'package.json has no script that starts a server for production, and no known static build',
-    'add a script, such as: npm pkg set scripts.start="node server.js"; or add a Dockerfile',
-  );
+  if (other === undefined) throw noServer(project, unfit, options);
+  const warnings = unfit === undefined ? [] : [`${unfit}, so \`${other}\` runs instead; ${toName}`];
+  return { ...serverRecipe(project, other, options), warnings };
 }
 
-const developmentServer = new RegExp(
-  '(?:^|\\s)(?:vite(?: dev| serve| preview| -.*|$)|(?:react-scripts|craco|docusaurus) start|gatsby develop|' +
-    '(?:ng|vue-cli-service|webpack) serve|(?:astro|nux[ti]|vitepress) (?:dev|preview)|' +
-    'webpack-dev-server|parcel|live-server|eleventy)',
-);
+const runsFile = /(?:^|\s)(?:node|tsx|ts-node)(?: -\S+)* ([\w./][\w./-]*)/m;
+
+/** The line with which the project starts itself. */
+function ownStartOf({ folder, scripts }: NodeProject): string | undefined {
+  const web = processesOf(folder).get('web');
+  const names =
+    web === undefined
+      ? ['start:prod', 'start']
+      : (/^(?:npm|pnpm|yarn)(?: run)? ([\w:.-]+)$/.exec(web)?.slice(1) ?? []);
+  const name = names.find((one) => Object.hasOwn(scripts, one) && scripts[one]?.trim());
+  const script = scripts[name ?? ''] ?? '';
+  const needsNpm = !isPlain(script) || Object.hasOwn(scripts, `pre${name}`);
+  if (name === undefined) return web;
+  return needsNpm ? `npm run ${name}` : script;
+}
+
+function whyUnfit(lines: string, { has, folder }: NodeProject): string | undefined {
+  const line = lines.split('\n').find(isForDevelopment);
+  if (line !== undefined) return `\`${line}\` starts a server for development`;
+  const isPassedOn =
+    /\s(?:-w|-F|-r|--workspaces?|--filter|--prefix|workspace)\b|\b(?:cd|turbo|lerna|nx) /.test(lines);
+  const member = projectDirs(folder).find(
+    (dir) =>
+      isForDevelopment(startScriptIn(folder, dir)) &&
+      (lines.includes(dir.replace(/.*\//, '')) || /\b(?:turbo|lerna|workspaces)\b/.test(lines)),
+  );
+  if (isPassedOn && member !== undefined)
+    return `the script leads to ${member}, which starts a server for development`;
+  const runtime = /(?:^|\s)(bun|deno)x? /.exec(lines)?.[1];
+  return runtime === undefined || has(runtime)
+    ? undefined
+    : `the script needs ${runtime}, which the image lacks`;
+}
+
+function startDoubts(
+  lines: string,
+  { folder, build }: NodeProject,
+  { suggest }: RecipeOptions,
+): string[] {
+  const file = runsFile.exec(lines)?.[1];
+  const toName = `to name another command: ${suggest('--start-command COMMAND')}`;
+  if (file === undefined)
+    return /\b(?:next|nest|nuxt|strapi|fastify) start\b|\w-serve |\bpm2-runtime /.test(lines)
+      ? []
+      : [
+          `it is not known whether \`${lines.split('\n').at(-1)}\` starts a server for production; ${toName}`,
+        ];
+  const isOnlySource = folder.text(file) === null && folder.text(file.replace(/\.js$/, '.ts')) !== null;
+  const isNeverBuilt =
+    build === undefined && /^(?:\.\/)?(?:dist|build)\//.test(file) && folder.text(file) === null;
+  if (isNeverBuilt)
+    return [`nothing builds ${file}; to name the command: ${suggest('--build-command COMMAND')}`];
+  return isOnlySource
+    ? [`${file} does not exist, and the build may write it to another directory; ${toName}`]
+    : [];
+}
 
 /** Package → the server that its build writes. */
 const builtServers: Readonly<Record<string, string>> = {
@@ -71,98 +113,88 @@ const builtServers: Readonly<Record<string, string>> = {
   '@astrojs/node': 'dist/server/entry.mjs',
 };
 
-/** The line that starts the server in production. null: there is none. */
-function startOf(project: NodeProject): string | null {
-  const { folder, scripts, has } = project;
-  if (isNextExport(project)) return null;
-  const name = ['start:prod', 'start'].find((one) => scripts[one] !== undefined);
-  const line = withScripts(procfileCommand(folder) ?? (name ? `npm run ${name}` : ''), scripts);
-  if (line !== '' && !developmentServer.test(line))
-    return line.replace(/^nodemon(?= [\w./]\S*$)/, 'node').replace(/^next(?: dev.*)?$/, 'next start');
-  if (has('next')) return 'next start';
+function builtServerOf({ has, folder, build }: NodeProject): string | undefined {
+  if (build === undefined) return undefined;
+  if (has('next') && ['app', 'pages', 'src'].some((one) => folder.names('.').includes(one)))
+    return 'next start';
   const built = Object.entries(builtServers).find(([one]) => has(one))?.[1];
-  return built === undefined ? null : `node ${built}`;
+  return built && `node ${built}`;
 }
 
-/** Replaces calls of scripts by their commands, because package managers don't pass signals on reliably. */
-function withScripts(line: string, scripts: NodeProject['scripts'], depth: number = 0): string {
-  if (depth > 3) return line;
-  const call = /(?<=^|&& )(?:npm|pnpm|yarn)(?: run)? ([\w:.-]+)(?=$| &&)/g;
-  return line.trim().replace(call, (whole, name: string) => {
-    if (!Object.hasOwn(scripts, name)) return whole;
-    // The image has been built already.
-    if (name === 'build') return 'true';
-    const steps = [scripts[`pre${name}`], scripts[name]].filter((one) => one !== undefined);
-    return withScripts(steps.join(' && '), scripts, depth + 1).replace(/^true && /, '');
-  });
+/** Starts a server that has no script for production. A library or a page may have an index.js, too. */
+function entryOf({ folder, manifest, scripts }: NodeProject, lines: string): string | undefined {
+  const named = `${lines} ${scripts['dev'] ?? ''}`.split(/\s+/).flatMap((one) => [one, `${one}.js`]);
+  const file = [...named, textIn(manifest, 'main'), 'server.js', 'app.js', 'index.js'].find(
+    (one) => /^(?:\.\/)?\w[\w/-]*(?:\.[cm]?js)?$/.test(one) && /\.listen\(/.test(folder.text(one) ?? ''),
+  );
+  return file && `node ${file}`;
 }
 
-function configOf({ folder }: NodeProject, tool: string): string {
-  const name = folder.names('.').find((one) => one.startsWith(`${tool}.config.`));
-  return (name === undefined ? '' : (folder.text(name) ?? '')).replace(/^[ \t]*\/\/.*$/gm, '');
-}
-
-function isNextExport(project: NodeProject): boolean {
-  return /\boutput:\s*['"]export['"]/.test(configOf(project, 'next'));
-}
-
-/** Where the script `build` puts a site. null: that is unknown, or the result needs a server. */
-function siteOf(project: NodeProject): { readonly dir: string; readonly isSinglePage: boolean } | null {
-  const { folder, has } = project;
-  const pages = (dir: string): { dir: string; isSinglePage: boolean } => ({ dir, isSinglePage: false });
-  if (isNextExport(project)) return pages('out');
-  if (has('@sveltejs/kit')) return has('@sveltejs/adapter-static') ? pages('build') : null;
-  if (has('@docusaurus/core')) return pages('build');
-  if (has('astro')) return pages('dist');
-  if (has('gatsby')) return pages('public');
-  if (has('@11ty/eleventy')) return pages('_site');
-  if (has('react-scripts')) return { dir: 'build', isSinglePage: true };
-  if (has('@angular/cli')) {
-    const config = folder.text('angular.json') ?? '';
-    const name = /"projects":\s*\{\s*"([\w.-]+)"/.exec(config)?.[1] ?? '';
-    const dir = /"outputPath":\s*"([\w./-]+)"/.exec(config)?.[1] ?? `dist/${name}`;
-    return { dir: config.includes(':application"') ? `${dir}/browser` : dir, isSinglePage: true };
-  }
-  if (!['vite', '@vue/cli-service', 'parcel', 'webpack-dev-server'].some(has)) return null;
-  const dir = /\boutDir:\s*['"](?:\.\.?\/)?([\w./-]+)['"]/.exec(configOf(project, 'vite'))?.[1];
-  return { dir: dir ?? 'dist', isSinglePage: true };
-}
-
-/** The file of a server that has no script. A library or a page may have an index.js, too. */
-function entryOf({ folder, manifest }: NodeProject): string | undefined {
-  return [textIn(manifest, 'main'), 'server.js', 'app.js', 'index.js'].find(
-    (one) => /^[\w./-]+$/.test(one) && /\.listen\(/.test(folder.text(one) ?? ''),
+function noServer(
+  { folder, has }: NodeProject,
+  unfit: string | undefined,
+  options: RecipeOptions,
+): Error {
+  if (has('@sveltejs/kit') || has('astro'))
+    return unknownProject(
+      'the adapter of this project builds neither a server for Node.js nor a static site',
+      `install ${has('astro') ? '@astrojs/node' : '@sveltejs/adapter-node'}, and name it in the project's configuration`,
+    );
+  const below = projectsBelow(folder, options);
+  return unknownProject(
+    unfit ?? 'package.json has no script that starts a server for production, and no known static build',
+    `${below === null ? '' : `${below}; or `}name the command: ${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
   );
 }
 
 function serverRecipe(project: NodeProject, start: string, options: RecipeOptions): Recipe {
-  const { packages, version, has } = project;
-  const port = options.port ?? portOfCommand(start) ?? fixedPortOf(project, start) ?? 3000;
+  const { folder, packages, version, has, workDir } = project;
+  const lines = withCalledScripts(start, project);
+  const port = options.port ?? portOfCommand(lines) ?? fixedPortOf(project, lines) ?? 3000;
   // Anything but a plain `node FILE` may need a package for development, as Next.js needs TypeScript.
-  const prune =
-    /^(?:\w+=\S+ )*node [\w./][\w./-]*$/.test(start) && !has('prisma') ? packages.prune : null;
+  const needsTools =
+    !/^node [\w./][\w./-]*$/.test(start) ||
+    has('prisma') ||
+    options.migrateCommand !== undefined ||
+    migrationsIn(folder) !== null ||
+    [...processesOf(folder).keys()].some((one) => one !== 'web');
   const check =
-    `require('http').get('http://127.0.0.1:${port}/', ` +
-    '(response) => process.exit(response.statusCode < 500 ? 0 : 1))';
+    `const fail = (text) => { console.log(text); process.exit(1) }; require('http').get('http://127.0.0.1:${port}/', ` +
+    "({ statusCode }) => statusCode < 500 ? process.exit(0) : fail('/ answers ' + statusCode))" +
+    `.on('error', () => fail('nothing answers on port ${port}'))`;
+  // Node.js refuses to start without a file that it is told to read.
+  const readsDotenv = /--env-file[= ](?:\.\/)?\.env(?!\S)/.test(
+    [lines, ...Object.values(project.scripts)].join(' '),
+  );
   return {
     title: `a Node.js server (Node.js ${version}, ${packages.manager}): ${start}`,
     dockerfile: fill('node-server.dockerfile', {
-      build: buildStage(project, prune),
+      build: buildStage(project, needsTools ? null : packages.prune, options),
       version,
-      tool: new RegExp(`\\b${packages.manager}\\b`).test(start) ? packages.tool : '',
+      tool: needsTools ? packages.tool : '',
       libraries: installLine(has('prisma') ? ['openssl'] : []),
+      path: searchPathOf(project),
+      workDir,
+      volumes: `${readsDotenv ? 'RUN touch .env\n' : ''}${volumeSteps(options, workDir)}`,
       port: String(port),
       command: commandOf(start),
     }),
     port,
     needsInit: true,
-    additions: [
-      fill('variables.yaml'),
-      fill('port.yaml', { port: String(port) }),
-      fill('healthcheck.yaml', { test: listOf(['CMD', 'node', '-e', check]) }),
-    ],
+    workDir,
+    needsTop: workDir !== '/app',
+    builtIn: project.build === undefined ? [] : true,
+    start: lines,
+    check: ['node', '-e', check],
     notes: packages.notes,
+    warnings: [],
   };
+}
+
+function searchPathOf({ workDir }: NodeProject): string {
+  return [...new Set([workDir, '/app'])]
+    .map((one) => `${one.replaceAll(' ', '\\ ')}/node_modules/.bin`)
+    .join(':');
 }
 
 /** The port in the source of a server that doesn't read PORT. */
@@ -175,16 +207,28 @@ function fixedPortOf({ folder }: NodeProject, start: string): number | null {
   return portIn(/\.listen\(\s*(\d+)/.exec(text)?.[1] ?? /\bport\s*[:=]\s*(\d+)/i.exec(text)?.[1]);
 }
 
-function buildStage({ packages, scripts, version }: NodeProject, prune: string | null): string {
-  const { files, manager, tool, install } = packages;
+function buildStage(project: NodeProject, prune: string | null, options: RecipeOptions): string {
+  const { version, workDir, build } = project;
+  const { files, tool, install } = project.packages;
+  const copy = `COPY ${excludeFlags(options)}. .`;
   const before =
     files === null
-      ? 'COPY . .'
+      ? copy
       : `# The packages are only installed again when these files change.\nCOPY ${files.join(' ')} ./`;
   const after = [
-    ...(files === null ? [] : ['COPY . .']),
-    ...(scripts['build'] === undefined ? [] : [`RUN ${manager} run build`]),
-    ...(prune === null ? [] : [`RUN --mount=type=cache,target=/cache ${prune}`]),
+    ...(files === null ? [] : [copy]),
+    ...(workDir === '/app' ? [] : [`WORKDIR ${workDir}`]),
+    ...(build === undefined ? [] : [buildStep(build)]),
+    ...(prune === null ? [] : [`RUN --mount=type=cache,target=/cache ${withVariables} ${prune}`]),
   ];
-  return fill('node-build.dockerfile', { version, tool, before, install, after: after.join('\n') });
+  const path = searchPathOf(project);
+  return fill('node-build.dockerfile', {
+    version,
+    tool,
+    path,
+    before,
+    withVariables,
+    install,
+    after: after.join('\n'),
+  });
 }

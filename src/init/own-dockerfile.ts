@@ -2,8 +2,9 @@ import type { Dockerfile, Stage } from '../dockerfile/ast.ts';
 import { parseDockerfile } from '../dockerfile/parse.ts';
 import { exposedPorts } from '../dockerfile/ports.ts';
 import { expandWord } from '../dockerfile/words.ts';
+import { isForDevelopment, portOfCommand } from './command.ts';
 import { portIn, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
-import { fill } from './template.ts';
+import { volumePath } from './steps.ts';
 
 /** For a project that has a Dockerfile. Errors: CLI_UNKNOWN_PROJECT. */
 export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
@@ -12,15 +13,38 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
   if (error !== undefined)
     throw unknownProject(`Dockerfile:${error.line}: ${error.message}`, error.hint ?? 'correct the file');
   const stages = finalStages(parsed);
-  const ports = options.port === undefined ? portsOf(parsed, stages) : [options.port];
-  const [port = null] = [...ports.filter((one) => webPorts.includes(one)), ...ports];
+  const { exposed, workDir } = factsOf(parsed, stages);
+  const ports = options.port === undefined ? exposed : [options.port];
+  const declared = [...parsed.globals, ...parsed.stages.flatMap((one) => one.instructions)];
+  const args = declared.flatMap((one) => (one.name === 'arg' ? one.args.map(({ key }) => key) : []));
+  const command =
+    text
+      .match(/^CMD\b.*/gim)
+      ?.at(-1)
+      ?.replace(/["[\], ]+/g, ' ')
+      .trim() ?? '';
+  const isDoubtful =
+    options.startCommand === undefined && (isForDevelopment(command) || /\bdev$/.test(command));
+  const [port = portOfCommand(options.startCommand ?? command)] = [
+    ...ports.filter((one) => webPorts.includes(one)),
+    ...ports,
+  ];
   return {
     title: 'a Dockerfile',
     dockerfile: null,
     port,
     // s6 refuses to run unless it is the first process.
     needsInit: !/\bs6\b|linuxserver|"\/init"/i.test(text),
-    additions: [fill('variables.yaml')],
+    workDir,
+    builtIn: [...new Set(args)],
+    start: options.startCommand ?? command,
+    startsByEntrypoint: command === '' && /^ENTRYPOINT\b/im.test(text),
+    check: null,
+    warnings: isDoubtful
+      ? [
+          `the Dockerfile seems to start a server for development (${command}); to name another command: ${options.suggest('--start-command COMMAND')}`,
+        ]
+      : [],
     notes:
       ports.length > 1
         ? [`The Dockerfile exposes ${ports.join(', ')}. Port ${port} gets the requests.`]
@@ -39,8 +63,12 @@ function finalStages({ stages }: Dockerfile): Stage[] {
   return chain;
 }
 
-/** Those of EXPOSE, or else that of `ENV PORT`, or else that of a well-known web server. */
-function portsOf({ globals, escape }: Dockerfile, stages: readonly Stage[]): number[] {
+/** The last WORKDIR, and the ports: those of EXPOSE, or else that of `ENV PORT`, or else that of a well-known web server. */
+function factsOf(
+  { globals, escape }: Dockerfile,
+  stages: readonly Stage[],
+): { readonly exposed: number[]; readonly workDir: string } {
+  let workDir = '/';
   const values = new Map<string, string>();
   const expand = (text: string): string => {
     const expanded = expandWord(text, { lookup: (name) => values.get(name), escape });
@@ -51,6 +79,7 @@ function portsOf({ globals, escape }: Dockerfile, stages: readonly Stage[]): num
     if (one.name === 'arg' || one.name === 'env')
       for (const { key, value } of one.name === 'arg' ? one.args : one.pairs)
         if (value !== null) values.set(key, expand(value));
+    if (one.name === 'workdir') workDir = volumePath(expand(one.value.text), workDir);
     if (one.name === 'expose')
       exposed.push(...one.values.flatMap(({ text }) => expand(text).split(' ')));
   }
@@ -58,10 +87,10 @@ function portsOf({ globals, escape }: Dockerfile, stages: readonly Stage[]): num
     const found = exposedPorts(text);
     return (found.ok ? portIn(found.value[0]?.replace('/tcp', '')) : null) ?? [];
   });
-  if (ports.length > 0) return [...new Set(ports)];
+  if (ports.length > 0) return { exposed: [...new Set(ports)], workDir };
   const isWebServer = /(?:^|\/)(?:nginx|httpd|caddy)(?:[:@]|$)|^php:.*apache/.test(
     expand(stages[0]?.from.base.text ?? ''),
   );
   const port = portIn(values.get('PORT')) ?? (isWebServer ? 80 : null);
-  return port === null ? [] : [port];
+  return { exposed: port === null ? [] : [port], workDir };
 }

@@ -1,5 +1,6 @@
 import { shellWord } from '../base/shell-word.ts';
 import { firstFile, type Folder } from './recipe.ts';
+import { withVariables } from './steps.ts';
 
 /** How the packages of a Python project are installed. */
 export type PythonPackages = {
@@ -12,7 +13,7 @@ export type PythonPackages = {
   readonly listed: string;
 };
 
-const run = 'RUN --mount=type=cache,target=/root/.cache';
+const run = `RUN --mount=type=cache,target=/root/.cache ${withVariables}`;
 
 /** `dir`: a subdirectory with its slash, whose requirements.txt counts if the top has none. */
 export function pythonPackagesOf(folder: Folder, version: string, dir: string = ''): PythonPackages {
@@ -44,6 +45,16 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
       'poetry install --only main --no-root',
     );
   if (file !== undefined) return ofRequirements(folder, file);
+  if (names.includes('Pipfile'))
+    return {
+      ...ofProject(
+        'pipenv',
+        'COPY Pipfile Pipfile.lock* ./',
+        names.includes('Pipfile.lock') ? 'pipenv sync' : 'pipenv install',
+      ),
+      file: 'Pipfile',
+      listed: (folder.text('Pipfile') ?? '').toLowerCase(),
+    };
   if (!/^\[project\]/m.test(project)) return { file, tool: '', instructions: [], listed: '' };
   // tomllib is new in Python 3.11.
   if (Number(version.split('.')[1]) < 11 || /^dynamic\s*=[^\]]*dependencies/m.test(project))
@@ -53,7 +64,7 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
   return ofProject(
     '',
     'COPY pyproject.toml ./',
-    `\\\n    python -c "${print}" >/tmp/requirements.txt \\\n    && pip install -r /tmp/requirements.txt`,
+    `python -c "${print}" >/tmp/requirements.txt \\\n    && pip install -r /tmp/requirements.txt`,
   );
 }
 
@@ -84,7 +95,11 @@ export function pythonVersionOf(folder: Folder, minorMax: number): string {
   const pinned =
     /^\s*(?:c?python-)?(3\.\d+)/m.exec(
       folder.text('.python-version') ?? folder.text('runtime.txt') ?? '',
-    ) ?? /^python +(3\.\d+)/m.exec(folder.text('.tool-versions') ?? '');
+    ) ??
+    /^python +(3\.\d+)/m.exec(folder.text('.tool-versions') ?? '') ??
+    (folder.text('requirements.txt') === null
+      ? /^python_version *= *"(3\.\d+)/m.exec(folder.text('Pipfile') ?? '')
+      : null);
   if (pinned?.[1] !== undefined) return pinned[1];
   const range =
     /^(?:requires-)?python\s*=\s*["']([^"']*)/m.exec(folder.text('pyproject.toml') ?? '')?.[1] ?? '';

@@ -1,4 +1,5 @@
-import { commandOf, portOfCommand, procfileCommand } from './command.ts';
+import { wantedDatabases } from '../model/app-options.ts';
+import { commandOf, isForDevelopment, portOfCommand, processesOf } from './command.ts';
 import {
   pipInstall,
   type PythonPackages,
@@ -6,10 +7,11 @@ import {
   pythonVersionOf,
 } from './python-packages.ts';
 import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
-import { fill, installLine, listOf } from './template.ts';
+import { buildStep, excludeFlags, volumeSteps } from './steps.ts';
+import { fill, installLine } from './template.ts';
 
 /** What differs between Django and other frameworks. */
-type Server = {
+type Server = Pick<Recipe, 'migrate' | 'volumes' | 'generates' | 'notes' | 'warnings'> & {
   readonly title: string;
   readonly version: string;
   readonly packages: PythonPackages;
@@ -20,8 +22,6 @@ type Server = {
   readonly path: readonly string[];
   /** More instructions for the final image. */
   readonly settings: string;
-  readonly additions: readonly string[];
-  readonly notes: readonly string[];
 };
 
 const gunicorn = 'gunicorn --bind 0.0.0.0:$PORT --workers 2 --threads 4 --access-logfile -';
@@ -29,7 +29,7 @@ const uvicorn = "uvicorn --host 0.0.0.0 --port $PORT --forwarded-allow-ips '*'";
 
 /** null: it is no Python project. Errors: CLI_UNKNOWN_PROJECT. */
 export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
-  const server = djangoServer(folder, options) ?? otherServer(folder);
+  const server = djangoServer(folder, options) ?? otherServer(folder, options);
   if (server === null) return null;
   const { packages, version, start, extras } = server;
   const port = options.port ?? portOfCommand(start) ?? 8000;
@@ -38,14 +38,23 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
     ...(packages.listed.includes('mysqlclient') ? ['libmariadb3'] : []),
   ];
   const check =
-    `import http.client as h; c = h.HTTPConnection('127.0.0.1', ${port}); ` +
-    "c.request('GET', '/'); assert c.getresponse().status < 500";
+    `import http.client as h, sys; sys.excepthook = lambda *_: print('nothing answers on port ${port}'); ` +
+    `c = h.HTTPConnection('127.0.0.1', ${port}); ` +
+    "c.request('GET', '/'); s = c.getresponse().status; sys.exit(0 if s < 500 else f'/ answers {s}')";
+  const sources = `${excludeFlags(options)}.`;
+  const build = buildStep(options.buildCommand);
   return {
+    ...server,
     title: `${server.title} (Python ${version}, ${packages.file ?? 'no list of packages'})`,
     dockerfile: fill('python.dockerfile', {
       version,
       tool: packages.tool,
-      install: [...packages.instructions, ...(extras.length > 0 ? [pipInstall(extras)] : [])].join('\n'),
+      install: [...packages.instructions, ...(extras.length > 0 ? [pipInstall(extras)] : [])]
+        .join('\n')
+        .replace('COPY . .', `COPY ${sources} .`),
+      build: build && `COPY ${sources} .\n${build}`,
+      source: build === '' ? sources : '--from=build /app',
+      volumes: volumeSteps(options, '/app'),
       libraries: installLine(libraries),
       path: server.path.join(':'),
       settings: server.settings,
@@ -54,17 +63,13 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
     }),
     port,
     needsInit: true,
-    additions: [
-      fill('variables.yaml'),
-      fill('port.yaml', { port: String(port) }),
-      ...server.additions,
-      fill('healthcheck.yaml', { test: listOf(['CMD', 'python', '-c', check]) }),
-    ],
-    notes: server.notes,
+    workDir: '/app',
+    builtIn: build === '' ? [] : true,
+    check: ['python', '-c', check],
   };
 }
 
-function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server | null {
+function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const dirs = ['', ...folder.names('.').flatMap((one) => (/^\w[\w-]*$/.test(one) ? `${one}/` : []))];
   const dir = dirs.find((one) => folder.text(`${one}manage.py`)?.includes('DJANGO_SETTINGS_MODULE'));
   if (dir === undefined || (dir !== '' && !isBackEnd(folder))) return null;
@@ -94,6 +99,12 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
   const django = file === undefined && release !== undefined ? `Django~=${release}.0` : 'Django';
   const driver = Number(release) < 4.2 ? 'psycopg2-binary' : 'psycopg[binary]';
   const manage = `python ${dir}manage.py`;
+  const { isFormer = false } = options;
+  const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
+  const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
+  const start = own.start ?? `${gunicorn} 'django.core.wsgi:get_wsgi_application()'`;
+  const migrate = `${manage} migrate --noinput`;
+  const keys = isFormer ? ['DJANGO_SECRET_KEY'] : ['SECRET_KEY', 'DJANGO_SECRET_KEY'];
   return {
     title: 'Django',
     version,
@@ -107,14 +118,30 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
       ...(listed.includes('psycopg') ? [] : [driver]),
       'PyMySQL',
     ],
-    start:
-      `${manage} migrate --noinput && ${manage} collectstatic --noinput && ` +
-      `${gunicorn} 'django.core.wsgi:get_wsgi_application()'`,
+    start: [
+      ...(isFormer && options.migrateCommand === undefined ? [migrate] : []),
+      ...(start.includes('collectstatic') ? [] : [`${manage} collectstatic --noinput`]),
+      start,
+    ].join(' && '),
+    migrate,
     path: [`/app/${dir}`.replace(/\/$/, ''), '/opt/settings'],
-    settings: fill('django.dockerfile', { module }),
-    additions: [
-      ...(/^SECRET_KEY\s*=\s*['"]/m.test(settings) ? [fill('django-secret.yaml')] : []),
-      ...(hasSqlServer || !mayUseSqlite(settings) ? [] : [fill('django-sqlite.yaml')]),
+    settings: fill('django.dockerfile', {
+      module,
+      keyBefore: isFormer
+        ? ''
+        : 'os.environ.setdefault("SECRET_KEY", os.environ.get("DJANGO_SECRET_KEY", ""))',
+      key: `${keys.map((one) => `os.environ.get("${one}") or `).join('')}SECRET_KEY`,
+      hosts: `${isFormer ? 'globals().get("ALLOWED_HOSTS") or ' : ''}["*"]`,
+    }),
+    generates: !isFormer || /^SECRET_KEY\s*=\s*['"]/m.test(settings) ? ['DJANGO_SECRET_KEY'] : [],
+    volumes: hasSqlServer || !mayUseSqlite(settings) ? [] : ['/data'],
+    warnings: [
+      ...own.warnings,
+      ...(/^MEDIA_ROOT\b/m.test(settings)
+        ? [
+            "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT; if visitors download them, add a view for MEDIA_URL",
+          ]
+        : []),
     ],
     notes: [
       'DEBUG is off in the container, so a new project only has the page /admin/.',
@@ -135,7 +162,24 @@ function isBackEnd(folder: Folder): boolean {
   return folder.text('package.json') === null || pythonPackagesOf(folder, '3.13').file !== undefined;
 }
 
-function otherServer(folder: Folder): Server | null {
+/** The command of the options or of the Procfile, unless that one is for development. */
+function ownStartOf(
+  folder: Folder,
+  { startCommand, suggest, isFormer }: RecipeOptions,
+): { readonly start: string | undefined; readonly warnings: readonly string[] } {
+  const line = processesOf(folder).get('web');
+  if (startCommand !== undefined || line === undefined || /^(?:node|npm|pnpm|yarn) /.test(line))
+    return { start: startCommand, warnings: [] };
+  const program = folder.text(/^python3? ([\w/]+\.py)\b/.exec(line)?.[1] ?? 'Procfile') ?? '';
+  if (!isForDevelopment(line) && !(/\bflask\b/i.test(program) && /\bapp\.run\(/.test(program)))
+    return { start: line, warnings: [] };
+  const warning =
+    `the Procfile's \`${line}\` starts a server for development${isFormer === true ? '' : ', so it is not used'}; ` +
+    `to name the command: ${suggest('--start-command COMMAND')}`;
+  return { start: isFormer === true ? line : undefined, warnings: [warning] };
+}
+
+function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Infinity);
   const packages = pythonPackagesOf(folder, version);
   const found = applicationIn(folder);
@@ -146,12 +190,14 @@ function otherServer(folder: Folder): Server | null {
       'add a requirements.txt or a pyproject.toml, for example with: pip freeze >requirements.txt',
     );
   }
-  const own = procfileCommand(folder);
-  const start = own === undefined || /^(?:node|npm|pnpm|yarn) /.test(own) ? found : own;
+  // A command for Node.js is meant for the package.json beside it.
+  if (/^(?:node|np[mx]|pnpm|yarn) /.test(options.startCommand ?? '')) return null;
+  const own = ownStartOf(folder, options);
+  const start = own.start ?? found;
   if (start === null)
     throw unknownProject(
       `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
-      "name the command of its server: echo 'web: python server.py --port $PORT' >Procfile; or add a Dockerfile",
+      `name the command of its server in a Procfile, or with: ${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
     );
   return {
     title: `a Python server: ${start}`,
@@ -161,7 +207,7 @@ function otherServer(folder: Folder): Server | null {
     start,
     path: folder.names('src').length > 0 ? ['/app', '/app/src'] : ['/app'],
     settings: '',
-    additions: [],
+    warnings: own.warnings,
     notes: [],
   };
 }
@@ -171,7 +217,7 @@ function applicationIn(folder: Folder): string | null {
   const below = (dir: string): string[] =>
     folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
   const paths = ['', ...below(''), ...below('src/')].flatMap((dir) =>
-    ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__'].map(
+    ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__', 'run', 'index'].map(
       (one) => `${dir}${one}.py`,
     ),
   );

@@ -1,4 +1,5 @@
 import { AppError } from '../base/app-error.ts';
+import type { AppOptions } from '../model/app-options.ts';
 
 /** All that the generator knows of a project. Paths are relative to its top, which is `.`. */
 export type Folder = {
@@ -18,18 +19,69 @@ export type Recipe = {
   readonly port: number | null;
   /** Whether the container needs an init process to react to SIGTERM. */
   readonly needsInit: boolean;
-  /** Compose files that are merged into compose.yaml. */
-  readonly additions: readonly string[];
+  /** Where its commands run. null: it is a static site, which runs none. */
+  readonly workDir: string | null;
+  /** Whether the build needs the whole repository, and not only the directory of the application. */
+  readonly needsTop?: boolean;
+  /** Whether the image starts its server with ENTRYPOINT, which another command has to replace. */
+  readonly startsByEntrypoint?: boolean;
+  /** The value of `x-variables`. */
+  readonly builtIn: true | readonly string[];
+  /** What the server runs at its start, as far as the files tell. */
+  readonly start: string;
+  /** The command with which its framework migrates. */
+  readonly migrate?: string | undefined;
+  /** Volumes that it needs, as paths in the container. */
+  readonly volumes?: readonly string[];
+  /** Secret variables that are generated for it. */
+  readonly generates?: readonly string[];
+  /** The command of its health check. */
+  readonly check: readonly string[] | null;
   /** What the user should know. */
   readonly notes: readonly string[];
+  /** What may be wrong. */
+  readonly warnings: readonly string[];
 };
 
-export type RecipeOptions = {
-  /** Overrules the port that the files suggest. */
-  readonly port?: number | undefined;
-  /** Whether the application gets DATABASE_URL. */
-  readonly hasSqlServer: boolean;
+export type GenerateOptions = AppOptions & {
+  /** The compose file contains the Dockerfile, for a folder that can't be written to. */
+  readonly isOneFile?: boolean;
+  /** Version 0.5.0 has generated the application, so it only gets what the options name. */
+  readonly isFormer?: boolean;
+  /** The names of the variables that the application gets from the server. */
+  readonly variables?: readonly string[];
+  /** The command that gives these flags. */
+  readonly suggest: (flags: string) => string;
 };
+
+/** `top`: the whole repository. */
+export type RecipeOptions = GenerateOptions & { readonly top: Folder };
+
+export function folderBelow(top: Folder, dir: string = '.'): Folder {
+  if (dir === '.') return top;
+  const inside = (path: string): string => `${dir}/${path.replace(/^\.\//, '')}`;
+  return { text: (path) => top.text(inside(path)), names: (path) => top.names(inside(path)) };
+}
+
+const directoriesMax = 5_000;
+/** What these have is not meant for production. */
+const otherPurposes =
+  /^(?:\.(?!docker$|deploy$).*|node_modules|vendor|v?env|docs?|examples?|samples?|tests?|__tests__|e2e|fixtures|dev)$/;
+
+/** The paths of a project, those nearest to the top first. The depth is limited, because a link can lead to its parent. */
+export function pathsIn(folder: Folder, skipped: RegExp = otherPurposes): string[] {
+  const found: string[] = [];
+  const dirs = ['.'];
+  for (const dir of dirs)
+    for (const name of folder.names(dir)) {
+      const path = dir === '.' ? name : `${dir}/${name}`;
+      found.push(path);
+      const isSearched =
+        !skipped.test(name) && !/.\.[a-z]\w*$/i.test(name) && dir.split('/').length <= 3;
+      if (isSearched && dirs.length < directoriesMax) dirs.push(path);
+    }
+  return found;
+}
 
 export function unknownProject(message: string, hint: string): AppError {
   return new AppError({ code: 'CLI_UNKNOWN_PROJECT', message, hint });

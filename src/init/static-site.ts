@@ -1,5 +1,6 @@
-import { firstFile, type Folder, type Recipe } from './recipe.ts';
-import { fill, listOf } from './template.ts';
+import { firstFile, type Folder, type Recipe, type RecipeOptions } from './recipe.ts';
+import { excludeFlags } from './steps.ts';
+import { fill } from './template.ts';
 
 type Site = {
   readonly title: string;
@@ -13,19 +14,22 @@ type Site = {
 
 export function siteRecipe({ title, build, source, isSinglePage }: Site): Recipe {
   const server = fill('nginx.dockerfile', { source, fallback: isSinglePage ? '/index.html' : '=404' });
-  const test = listOf(['CMD', 'curl', '-fsSo', '/dev/null', 'http://127.0.0.1:8080/']);
   return {
     title,
     dockerfile: build === '' ? server : `${build}\n${server}`,
     port: 8080,
     needsInit: false,
-    additions: [fill('healthcheck.yaml', { test })],
+    workDir: null,
+    builtIn: build === '' ? [] : true,
+    start: '',
+    check: ['curl', '-fsSo', '/dev/null', 'http://127.0.0.1:8080/'],
+    warnings: [],
     notes: [],
   };
 }
 
 /** null: the folder has no page. */
-export function htmlRecipe(folder: Folder): Recipe | null {
+export function htmlRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
   const dirs = ['.', 'public', 'site', 'www', 'html', 'dist', 'docs'];
   const page = firstFile(
     folder,
@@ -34,5 +38,5 @@ export function htmlRecipe(folder: Folder): Recipe | null {
   if (page === undefined) return null;
   const source = page.replace('/index.html', '');
   const title = source === '.' ? 'plain HTML' : `plain HTML in ${source}/`;
-  return siteRecipe({ title, build: '', source, isSinglePage: false });
+  return siteRecipe({ title, build: '', source: excludeFlags(options) + source, isSinglePage: false });
 }

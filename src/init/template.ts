@@ -33,3 +33,8 @@ export function installLine(packages: readonly string[]): string {
     '&& rm -rf /var/lib/apt/lists/*'
   );
 }
+
+/** A name as a key of YAML. */
+export function keyOf(name: string): string {
+  return /^(?!(?:true|false|null)$)[a-z][\w.-]*$/i.test(name) ? name : JSON.stringify(name);
+}

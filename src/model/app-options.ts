@@ -101,7 +101,8 @@ export function typedAppOptions(typed: (row: AppOptionRow) => readonly string[])
     const last = texts.at(-1);
     if (last === undefined) return [];
     if (row.key === 'volumes') return [[row.key, texts]];
-    if (row.key === 'databases') return [[row.key, texts.flatMap((one) => one.split(/\s*,\s*/))]];
+    if (row.key === 'databases')
+      return [[row.key, texts.flatMap((one) => one.match(/[^\s,]+/g) ?? one)]];
     if (row.key === 'port') return [[row.key, /^(?:[1-9]\d*)?$/.test(last) ? Number(last) : -1]];
     return [[row.key, last]];
   });

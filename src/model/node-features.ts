@@ -49,6 +49,14 @@ export const features = {
     needs: 'all',
     until: 'It is refused, because an older node may not keep the data.',
   },
+  ownData: {
+    since: '0.6',
+    name: 'looking after data outside volumes, and `volume add`',
+    page: 'init.md#data-outside-volumes',
+    needs: 'managers',
+    node: 'the node of the container',
+    until: 'The command is refused. Such data is not reported, and is deleted with its container.',
+  },
   failoverTimes: {
     since: '0.6',
     name: '`failover_after` in `x-standby`',

@@ -289,6 +289,7 @@ export function fakeEngine(options: {
     pack: async function* () {
       // It has no files.
     },
+    withRoot: () => Promise.reject(new Error('a fake container has no files')),
     user: async (id) => {
       const [uid, gid = 0] = (row(id).spec.user ?? '0').split(':').map((one) => Number(one) || 0);
       return { uid, gid };
@@ -445,6 +446,8 @@ export function fakeEngine(options: {
         merged: '/fake/rootfs',
       },
     }),
+    ownData: async () => [],
+    saveOwnData: async () => undefined,
     fileChanges: async function* () {},
     canRun: async (architecture) => architecture === 'amd64',
     diskUsers: async () => [],

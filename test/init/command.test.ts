@@ -57,6 +57,12 @@ test('a .env that is in git gets no password', async () => {
   expect(read('.env')).toBe('TITLE=Shop\n');
 });
 
+test('.env stays out of a generated image, also without a password of ours', async () => {
+  const { init, read } = project({ ...server, '.env': 'KEY=1', '.dockerignore': 'node_modules' });
+  await init();
+  expect(read('.dockerignore').split('\n')).toContain('.env');
+});
+
 test("PowerShell's requirements.txt is read", async () => {
   const list = Buffer.from('\ufeffFlask==3.1\r\npsycopg2==2.9\r\n', 'utf16le');
   const { init, read } = project({ 'requirements.txt': list, 'app.py': 'app = Flask(__name__)\r\n' });
@@ -66,7 +72,14 @@ test("PowerShell's requirements.txt is read", async () => {
 
 test.for([
   [{ ...server, 'docker-compose.yml': '' }, '--with postgres', 'docker-compose.yml exists'],
-  [server, '--with mongo', 'postgres, mariadb or redis'],
+  [
+    { ...server, 'compose.yaml': 'services: {a: {image: redis}}' },
+    '--port 1',
+    'does not build this project',
+  ],
+  [server, '--dir ../other', 'inside the repository'],
+  [server, '--volume /app', 'would hide the code'],
+  [server, '--with mongo', 'postgres, mariadb, redis'],
   [server, '--with postgres,mariadb', 'both set DATABASE_URL'],
   [server, '--port 70000', 'from 1 to 65535'],
   [{ 'index.html': '' }, '--port 81', '--port is for servers'],

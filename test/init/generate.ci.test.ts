@@ -9,7 +9,8 @@ import { generate } from '../../src/init/generate.ts';
 import { fc } from '../property.ts';
 import { folderOf } from './folder.ts';
 
-const generated = (files, options = {}) => generate(folderOf(files), { databases: [], ...options });
+const generated = (files, options = {}) =>
+  generate(folderOf(files), { suggest: (flags) => `init ${flags}`, ...options });
 const node = (manifest = {}, others = {}) => ({
   'package.json': { scripts: { start: 'node server.js' }, ...manifest },
   ...others,
@@ -32,6 +33,25 @@ describe('the Dockerfile', () => {
       'yarn@1.22.1\n',
     ],
     ['a new yarn', node({}, { 'yarn.lock': '__metadata:\n' }), 'yarn install --immutable'],
+    [
+      'the format of a yarn.lock',
+      node({}, { 'yarn.lock': '__metadata:\n  version: 8' }),
+      'cli-dist@4.12\n',
+    ],
+    [
+      'exact engines',
+      node({ engines: { node: '22.3.1', pnpm: '9.2.x' } }, { 'pnpm-lock.yaml': '' }),
+      /node:22.3.1 [^]*pnpm@9.2.x/,
+    ],
+    ['a Pipfile', { ...flask, Pipfile: '', 'Pipfile.lock': '' }, 'pipenv sync'],
+    [
+      'a static generator, whatever starts it',
+      node({
+        scripts: { start: 'run-p watch', build: 'b' },
+        devDependencies: { '@11ty/eleventy': '3' },
+      }),
+      '/app/_site ',
+    ],
     ['workspaces', node({ workspaces: ['a'] }), 'WORKDIR /app\nCOPY . .\nRUN'],
     [
       '.nvmrc before engines',
@@ -56,7 +76,7 @@ describe('the Dockerfile', () => {
     [
       'scripts that call scripts',
       node({ scripts: { prestart: 'npm run up', up: 'knex up', start: 'A=1 node x.js' } }),
-      '"knex up && A=1 exec node x.js"',
+      '["npm", "run", "start"]',
     ],
     [
       'a server without a script',
@@ -64,7 +84,11 @@ describe('the Dockerfile', () => {
       '["node", "app.js"]',
     ],
     ['Vite', node(vite, { 'index.html': '' }), '--from=build /app/dist '],
-    ['another outDir', node(vite, { 'vite.config.ts': "build: { outDir: 'web' }" }), '/app/web '],
+    [
+      'another outDir',
+      node(vite, { 'index.html': '', 'vite.config.ts': "build: { outDir: 'web' }" }),
+      '/app/web ',
+    ],
     [
       'a start script for development',
       node({
@@ -91,7 +115,7 @@ describe('the Dockerfile', () => {
     [
       'Django in a subdirectory',
       { 'api/manage.py': django()['manage.py'], 'api/requirements.txt': 'Django' },
-      /-r api\/requirements.txt[^]*python api\/manage.py migrate/,
+      /-r api\/requirements.txt[^]*python api\/manage.py collectstatic/,
     ],
     ['Flask', { ...flask, 'requirements.txt': 'flask' }, ' app:app"]'],
     ['included lists', { ...flask, 'requirements.txt': '-r base.txt' }, 'WORKDIR /app\nCOPY . .\n'],
@@ -101,7 +125,7 @@ describe('the Dockerfile', () => {
         'src/shop/main.py': 'api = FastAPI()',
         'pyproject.toml': '[project]\nrequires-python = ">=3.9,<3.13"',
       },
-      /python:3.12-slim[^]*exec uvicorn .* shop.main:api/,
+      /python:3.12-slim[^]*"uvicorn .* shop.main:api/,
     ],
     ['uv', { ...flask, 'pyproject.toml': '[project]', 'uv.lock': '' }, 'uv sync'],
     ['Poetry', { ...flask, 'pyproject.toml': '[tool.poetry]' }, 'poetry install'],
@@ -114,11 +138,11 @@ describe('the Dockerfile', () => {
     expect(parseDockerfile(dockerfile, 'Dockerfile').diagnostics).toEqual([]);
     const inline = parse(generated(files, { isOneFile: true }).compose).services.web.build
       .dockerfile_inline;
-    expect(inline.replaceAll('$$', '$')).toBe(dockerfile);
+    expect(inline.replaceAll('$$', '$').replace(/--exclude=\S+ /g, '')).toBe(dockerfile);
   });
 
   test.for([
-    ['exec in front of the last command', 'echo "a && b"; X=1 sh -c \'echo $PPID\''],
+    ['a list of commands', 'echo "a && b"; X=1 sh -c \'echo $PPID\''],
     ['a plain command with a variable', "sh -c 'echo $PPID'"],
   ])('leaves no shell above the server: %s', ([, line]) => {
     const [program, ...words] = JSON.parse(commandOf(line));
@@ -142,10 +166,16 @@ test.for([
   [{ 'go.mod': '', 'index.html': '' }, 'no template for Go'],
   [{ 'composer.json': '', ...node(vite) }, 'no template for PHP'],
   [{ 'package.json': '{' }, 'not valid JSON'],
-  [node({ scripts: { build: 'tsc' } }, { 'index.html': '' }), 'scripts.start'],
+  [node({ scripts: { build: 'tsc' } }, { 'index.html': '' }), '--start-command'],
   [flask, 'requirements.txt'],
+  [{ 'index.html': '', 'inc/db.php': '' }, 'inc/db.php'],
+  [{ 'index.html': '', 'main.js': "require('express')" }, 'main.js'],
+  [{ 'docs/index.html': '', 'svc/Dockerfile': '' }, '--dir svc'],
+  [node(vite), 'no known static build'],
+  [node({ scripts: { start: 'bun main.ts' } }), 'needs bun'],
+  [node({ ...vite, dependencies: { '@sveltejs/kit': '2' } }), 'adapter-node'],
   [{ 'requirements.txt': '', 'index.html': '' }, 'Procfile'],
-  [{ 'api/package.json': '{}', 'site/Dockerfile': '' }, 'of the application: api, site'],
+  [{ 'api/package.json': '{}', 'site/Dockerfile': '' }, '(site, api): init --dir site'],
   [{ Dockerfile: 'FROM a\nEXPOS 80' }, 'Dockerfile:2'],
 ] as const)('%j is refused with advice', ([files, advice]) => {
   expect(() => generated(files)).toThrow(

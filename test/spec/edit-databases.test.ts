@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { databaseFile } from '../../src/init/databases.ts';
+import { databaseFiles } from '../../src/init/databases.ts';
 import { databaseKinds } from '../../src/model/revisions/override.ts';
 import { withAdditions } from '../../src/spec/print/add-to-file.ts';
 import { databasesIn, withoutDatabase } from '../../src/spec/print/edit-databases.ts';
@@ -20,7 +20,7 @@ test('removing a database leaves the file as it was before the database was adde
       fc.constantFrom(...databaseKinds),
       fc.constantFrom('web', '1st'),
       (text, kind, service) => {
-        const added = withAdditions(text, [databaseFile(kind, service)]);
+        const added = withAdditions(text, databaseFiles({ kind }, [service]));
         expect(databasesIn(added)).toEqual([kind]);
         expect(parse(withoutDatabase(added, kind))).toEqual(parse(text));
         expect(withoutDatabase(text, kind)).toBeNull();

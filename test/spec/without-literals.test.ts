@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { databaseFile } from '../../src/init/databases.ts';
+import { withAdditions } from '../../src/spec/print/add-to-file.ts';
+import { databaseFiles } from '../../src/init/databases.ts';
 import { withoutLiterals } from '../../src/spec/print/without-literals.ts';
 
 const url = 'postgres://app:${PASSWORD}@production.example/shop';
@@ -37,6 +38,6 @@ test.for(places.flatMap((place) => sections.map(place)))('a copy gets no value f
 });
 
 test.for(['postgres', 'mariadb', 'redis'] as const)('a copy gets its own %s', (kind) => {
-  const text = databaseFile(kind, 'web');
+  const text = withAdditions('', databaseFiles({ kind }, ['web']));
   expect(withoutLiterals(text, [])).toEqual({ text, removed: [] });
 });

@@ -4,7 +4,7 @@ import { randomHexId } from '../../base/ids.ts';
 import { humanSize } from '../../base/units.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
 import type { Controller } from '../../manager/runner.ts';
-import type { Manifest } from '../../model/backups/manifest.ts';
+import { hasSavedData, type Manifest } from '../../model/backups/manifest.ts';
 import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
 import { rehearsalName } from '../../model/backups/rehearsal-name.ts';
 import { backupRecords, type RehearsalPlan } from '../../model/schedules/schedules.ts';
@@ -31,12 +31,15 @@ const checkMsMax = 60 * 60_000;
 /** A copy may take this share of what is free on a node. */
 const freeShareMax = 0.8;
 
-/** Restores the last backup into a copy without outgoing traffic, and checks it. `endedRehearsals` removes the copy. */
+/**
+ * Restores the last backup into a copy without outgoing traffic, and checks it. `endedRehearsals` removes the copy.
+ * Returns whether that has proved a restore of data.
+ */
 export async function rehearseRestore(
   command: Command,
   { from, schedule, repository, check }: Wanted,
   caller: Caller,
-): Promise<void> {
+): Promise<boolean> {
   const { context } = command;
   const quiet = { ...command, report: () => undefined };
   const project = rehearsalName(from, randomHexId(context.random).slice(0, 6));
@@ -84,7 +87,9 @@ export async function rehearseRestore(
       command: check.command,
     });
   }
+  if (!hasSavedData(real.backup)) return false;
   await noteBackup(command, `proved/${from}`, []);
+  return true;
 }
 
 /** The nodes still have the images, but an empty machine would need the registry. */

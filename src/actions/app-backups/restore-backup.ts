@@ -3,6 +3,7 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
+import { hasSavedData } from '../../model/backups/manifest.ts';
 import { copyRecords } from '../../model/backups/records.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { supports } from '../../model/node-version.ts';
@@ -82,7 +83,7 @@ export async function restoreApplication(
       );
     throw error;
   });
-  if (source.backup.missing === undefined && !isDataOnly)
+  if (source.backup.missing === undefined && !isDataOnly && hasSavedData(source.backup))
     await noteBackup(command, `proved/${from}`, []);
   if (from === project && context.queries.applicationScheduleOf(project) === undefined)
     warn(command, `${project} has no backup schedule (to create one: flotilla backup schedule --help)`);

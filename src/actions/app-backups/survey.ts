@@ -3,6 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Gap } from '../../model/backups/records.ts';
+import { ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
 import { isLogOfMountedFile, isScratchPath, logAdvice, ownFiles } from '../../model/data/own-files.ts';
 import { supports } from '../../model/node-version.ts';
 import { pathExists } from '../../os/files.ts';
@@ -71,7 +72,19 @@ export async function survey(
     const changed: string[] = [];
     for await (const { kind, path } of engine.fileChanges(id))
       if (kind !== 'deleted' && changed.push(path) === changesMax) break;
-    gaps.push(...gapsOf({ name, targets, changed, sizeBytes: sizes.get(id) ?? 0 }));
+    const found = await engine.ownData(id);
+    for (const one of found)
+      gaps.push({
+        data: ownDataText(one),
+        advice:
+          one.isKept && one.form === 'file'
+            ? `see flotilla status ${one.projectName}`
+            : ownDataAdvice(one),
+      });
+    // The size only tells something if nothing has been recognized.
+    gaps.push(
+      ...gapsOf({ name, targets, changed, sizeBytes: found.length > 0 ? 0 : (sizes.get(id) ?? 0) }),
+    );
   }
   const absentPaths: string[] = [];
   for (const path of paths) if (!(await pathExists(path))) absentPaths.push(path);

@@ -1,3 +1,4 @@
+import { findOwnData, saveOwnData } from '../../api/own-data.ts';
 import { getNodeReport, getStatus, silenceApplication, silenceNode } from '../../api/status.ts';
 import { lostAddressOf } from '../../membership/own-place.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
@@ -16,6 +17,14 @@ export const problemActions: readonly Action[] = [
   managerAction(silenceNode, async (context, { node: name, body }) =>
     (await import('./silences.ts')).silence(context, { type: 'node', name, ...body }),
   ),
+  action(findOwnData, async ({ engine }, { body }) => {
+    const found = Object.entries(body.containers).map(([id, named]) => engine.ownData(id, named));
+    return (await Promise.all(found)).flat();
+  }),
+  action(saveOwnData, async ({ engine }, { body }) => {
+    await engine.saveOwnData(body.containerId, body);
+    return null;
+  }),
   action(getNodeReport, async (context) => {
     const { vitals, net, manager, membership, clock } = context;
     const usage = await vitals.usage();
@@ -24,6 +33,7 @@ export const problemActions: readonly Action[] = [
       usage,
       ...(await largestUsers(context, usage)),
       conflicts: await (await import('../machine-survey/on-node.ts')).presentHarm(context),
+      ownData: await (await import('../own-data/report.ts')).reportedOwnData(context),
       timeMs: clock.nowMs(),
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],

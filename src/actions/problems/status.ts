@@ -2,6 +2,7 @@ import type { ClusterStatus } from '../../api/status.ts';
 import { AppError } from '../../base/app-error.ts';
 import { describeProtection } from '../../manager/protection.ts';
 import type { Protection } from '../../model/backups/protection.ts';
+import { ownDataText } from '../../model/data/own-data.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
 import { supports } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
@@ -9,6 +10,7 @@ import { silenceRecords } from '../../model/problems/silences.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
 import { imageRisks } from '../images/spare-images.ts';
+import { lastingTasks, ownDataOf } from '../own-data/find.ts';
 import { countedServices } from '../projects/counted-services.ts';
 import { survey } from './survey.ts';
 import { isUp } from '../../model/container.ts';
@@ -102,5 +104,11 @@ async function protectionOf(context: ManagerContext, project: string): Promise<P
   const protection = describeProtection(context.records, project);
   // Other nodes are only reached through a leader.
   if (context.store.leadership().leaderId === null) return protection;
-  return { ...protection, risks: [...protection.risks, ...(await imageRisks(context, project))] };
+  const outside = (await ownDataOf(context, lastingTasks(context, project))).map(ownDataText);
+  const unsaved = [...new Set([...protection.unsaved, ...outside])];
+  return {
+    ...protection,
+    unsaved,
+    risks: [...protection.risks, ...(await imageRisks(context, project))],
+  };
 }

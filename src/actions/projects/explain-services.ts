@@ -105,10 +105,10 @@ async function outputsOnNode(
 }
 
 /** null: the node does not respond. */
-async function readEvidence(
+export async function readEvidence(
   parts: ExplainParts,
   task: TaskObject,
-  { signal, isViewer }: Question,
+  { signal, isViewer }: Pick<Question, 'signal' | 'isViewer'>,
 ): Promise<TaskEvidence | null> {
   let isReachable = true;
   const log: string[] = [];

@@ -50,6 +50,9 @@ export const overrideActions: readonly Action[] = [
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
     const nodes = context.queries.all('node');
+    const lack = body.kind === 'add-volume' ? clusterGap(nodes, 'ownData') : null;
+    if (lack !== null)
+      throw new AppError({ code: 'DAEMON_NODE_OUTDATED', message: lack.message, hint: lack.hint });
     const addsRecipe = body.kind === 'add-database' && isRecipeName(body.database);
     const gap = clusterGap(nodes, 'overrideFiles') ?? (addsRecipe ? clusterGap(nodes, 'recipes') : null);
     if (gap !== null) warn(`DAEMON_NODE_OUTDATED: ${warningOf(gap)}`);

@@ -90,13 +90,17 @@ export async function performBackup(
       schedule: name,
       repository: source.repository,
     };
-    await rehearseRestore(command, wanted, caller).catch((error: unknown) => {
+    const isProved = await rehearseRestore(command, wanted, caller).catch((error: unknown) => {
       // This is final, because further attempts would push out good backups with ones that don't restore.
       throw backupFailure(
         `saved as snapshot ${made}, but its rehearsal has failed: ${messageOf(error)}`,
       );
     });
-    warn('its restore was rehearsed');
+    warn(
+      isProved
+        ? 'its restore was rehearsed'
+        : 'a copy of the application has started, but the backup has no data',
+    );
   }
   return [`saved as snapshot ${made}`, ...notes].join('; ');
 }

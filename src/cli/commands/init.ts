@@ -4,13 +4,15 @@ import { sourceFolder } from '../../deploy/source-folder.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { hostPortOf, type NewFile, newFiles } from '../../init/new-files.ts';
 import { type Folder, portIn } from '../../init/recipe.ts';
-import { type DatabaseKind, databaseKinds } from '../../model/revisions/override.ts';
+import { unrelatedFile } from '../../init/other-compose.ts';
+import { type AppOptions, mergedAppOptions, wantedDatabases } from '../../model/app-options.ts';
 import { isCommitted } from '../../os/programs/git-files.ts';
 import { realRandom } from '../../os/real-random.ts';
 import { appendTextSync } from '../../os/sync-files.ts';
 import { chooseFiles } from '../../spec/discover.ts';
 import { normalizeName } from '../../spec/project-name.ts';
-import { text, textList, usage, wordOf } from '../compose/options.ts';
+import { appOptionsOf, declareAppOptions } from '../app-options.ts';
+import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition } from '../define-command.ts';
 import { prompt } from '../prompt.ts';
@@ -19,49 +21,44 @@ export const initCommand: Definition = defineCommand(
   'init',
   async ({ options }, context) => {
     const { cwd } = context;
-    const databases = databasesOf(options['with']);
-    const port = portOf(text(options['port']));
+    const given = { ...mergedAppOptions({}, appOptionsOf({ options }) ?? {}), suggest };
     const folder = sourceFolder(cwd);
     const name = normalizeName(basename(cwd)) || 'APP';
-    refuseComposeFile(folder, { name, databases });
-    let generated = generate(folder, { databases, port });
+    refuseComposeFile(folder, name, given);
+    let generated = generate(folder, given);
     if (generated.port === null && context.stdin.isTTY)
-      generated = generate(folder, { databases, port: await askForPort(context) });
-    if (port !== undefined && generated.port !== port)
-      throw usage(`--port is for servers, and this is ${generated.title}`, 'leave it out');
+      generated = generate(folder, { ...given, port: await askForPort(context) });
+    if (generated.dockerfile !== null && folder.names(generated.context).includes('Dockerfile'))
+      throw usage(
+        'the workspace has a Dockerfile at its top, so nothing was written',
+        'leave out --dir, or move that file away',
+      );
     const isDotenvCommitted = folder.text('.env') !== null && (await isCommitted(cwd, '.env'));
     const { files, warnings } = newFiles(folder, generated, { random: realRandom, isDotenvCommitted });
     await context.out.write(`Found ${generated.title}\n`);
-    const present = folder.names('.');
+    const present = files.map((one) => one.path).filter((path) => folder.text(path) !== null);
     for (const file of files) {
       write(cwd, file);
       await context.out.write(
         `${present.includes(file.path) ? 'Added lines to' : 'Created'} ${file.path}\n`,
       );
     }
-    for (const warning of warnings) await context.err.write(`warning: ${warning}\n`);
+    for (const warning of [...warnings, ...generated.warnings])
+      await context.err.write(`warning: ${warning}\n`);
+    const made = files.flatMap(({ path }) => (/(?:Dockerfile|\.yaml)$/.test(path) ? path : []));
+    if (generated.warnings.length > 0)
+      await context.err.write(`Before you run init with other options, remove ${made.join(', ')}\n`);
     const isPublished = files.some((one) => one.path === 'compose.override.yaml');
     await context.out.write(nextSteps(generated, { name, isPublished }));
   },
   (command) =>
-    command
-      .description('Write a compose file and a Dockerfile for the project in this directory')
-      .option(
-        '--with <database>',
-        `Add a database: ${databaseKinds.join(', ')}`,
-        (value: string, earlier: unknown) => [...textList(earlier), ...value.split(',')],
-      )
-      .option(
-        '--port <port>',
-        'The port that the server listens on (default: the one that the files name)',
-      ),
+    declareAppOptions(command).description(
+      'Write a compose file and a Dockerfile for the project in this directory',
+    ),
 );
 
-function databasesOf(given: unknown): DatabaseKind[] {
-  const kinds = new Set(textList(given).flatMap((one) => wordOf('--with', one, databaseKinds) ?? []));
-  if (kinds.has('postgres') && kinds.has('mariadb'))
-    throw usage('postgres and mariadb would both set DATABASE_URL', 'choose one of them');
-  return [...kinds];
+function suggest(flags: string): string {
+  return `flotilla init ${flags}`;
 }
 
 function portOf(given: string | null): number | undefined {
@@ -77,12 +74,17 @@ async function askForPort(context: CliContext): Promise<number | undefined> {
   return portOf((await prompt(context, question, { isHidden: false })).trim() || null);
 }
 
-function refuseComposeFile(
-  folder: Folder,
-  { name, databases }: { readonly name: string; readonly databases: readonly DatabaseKind[] },
-): void {
+function refuseComposeFile(folder: Folder, name: string, options: AppOptions): void {
   const [file] = chooseFiles('/', new Set(folder.names('.')))?.files ?? [];
   if (file === undefined) return;
+  const unrelated = unrelatedFile(folder, basename(file), options.dir);
+  if (unrelated !== null)
+    throw new AppError({
+      code: 'CLI_HAS_COMPOSE_FILE',
+      message: `${unrelated.message}; nothing was written`,
+      hint: `to generate a file that does: mv ${basename(file)} compose.dev.yaml && flotilla init${unrelated.flags}`,
+    });
+  const databases = wantedDatabases(options).map((one) => one.kind);
   throw new AppError({
     code: 'CLI_HAS_COMPOSE_FILE',
     message: `${basename(file)} exists, so nothing was written`,
@@ -117,7 +119,7 @@ function nextSteps(
     `To try it here, run flotilla compose up -d${address}`,
     'To deploy it, commit and push these files. Then, on the server:',
     `  flotilla git add ${name} URL`,
-    `  flotilla ingress add ${name} DOMAIN --service web --port ${port ?? 'PORT'}`,
+    `  flotilla domain add DOMAIN -p ${name} --service web --port ${port ?? 'PORT'}`,
     '',
   ].join('\n');
 }

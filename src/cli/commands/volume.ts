@@ -6,6 +6,7 @@ export const volumeCommand: Definition = defineGroup({
   about: 'Manage volumes',
   commands: {
     'accept-loss': async () => (await import('./volume-accept-loss.ts')).volumeAcceptLossCommand,
+    add: async () => (await import('./volume-add.ts')).volumeAddCommand,
     backup: async () => (await import('./backups/volume-data.ts')).volumeBackupCommand,
     create: async () => (await import('./volume-create.ts')).volumeCreateCommand,
     inspect: async () => (await import('./inspect.ts')).volumeInspectCommand,

@@ -1,3 +1,5 @@
+import { lastOf } from '../../deploy/events.ts';
+import { builtInVariables } from '../../model/generated-keys.ts';
 import { type LoadedProject, loadProject, type ProjectSource } from '../../deploy/load-project.ts';
 import type { CliContext } from '../context.ts';
 import { readDockerConfig } from '../docker-config.ts';
@@ -24,5 +26,13 @@ export async function projectOf(
 ): Promise<LoadedProject> {
   const modes = printModes(context, flags);
   const source = await withStored(context, { ...sourceOf(context, flags), needsFiles: true });
-  return followDeploy(loadProject(source, { services, skipsEnvFiles: true }), { context, modes });
+  const loaded = await followDeploy(loadProject(source, { services, skipsEnvFiles: true }), {
+    context,
+    modes,
+  });
+  // Such a build gets the variables of the env files.
+  const needsVariables = Object.values(loaded.deployment.project.services).some(
+    (one) => builtInVariables(one.build) !== null,
+  );
+  return needsVariables ? lastOf(loadProject(source, { services })) : loaded;
 }

@@ -1,5 +1,6 @@
 import { composeVersion } from '../../base/version.ts';
 import type { AssignedTask } from '../../model/assignment.ts';
+import { keepDataKey, keepDataLabel } from '../../model/generated-keys.ts';
 import type { Service } from '../../model/project.ts';
 import { isOfStack, stackLabel } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -17,6 +18,7 @@ export function lowerLabels(assigned: AssignedTask, spec: Service): Record<strin
     ...spec.labels,
     ...(isStandalone(service.projectName) ? {} : composeLabels(assigned, spec)),
     ...(isOfStack(spec) ? { [stackLabel]: service.projectName } : {}),
+    ...(keepDataKey in spec ? { [keepDataLabel]: String(spec[keepDataKey] === true) } : {}),
     'io.flotilla.slot': `${service.id}/${task.slot}`,
     [taskLabel]: task.id,
   };

@@ -7,6 +7,7 @@ import { withRollback } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
 import { failingRecords } from './dns-records.ts';
 import { withEndedCauses } from './ended-causes.ts';
+import { dataLeftBehind, dataOutsideVolumes, publicDatabases } from './exposed-data.ts';
 import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
@@ -64,6 +65,9 @@ const finders: readonly Finder[] = [
   failedUpdates,
   failedReleases,
   unappliedSettings,
+  dataOutsideVolumes,
+  dataLeftBehind,
+  publicDatabases,
   // Of two problems with the same ID, the later one counts.
   failingRoutes,
   deadRoutes,

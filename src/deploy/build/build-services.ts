@@ -5,6 +5,7 @@ import type { Access } from '../access.ts';
 import type { DeployEvent, Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { usage } from './build-values.ts';
+import { buildVariablesOf } from './build-variables.ts';
 import { contextServices, withBuiltBases, withContexts } from './built-bases.ts';
 import { daemonPlatform } from './host-platform.ts';
 import { runBuild } from './run-build.ts';
@@ -37,11 +38,20 @@ export async function* buildServices(
     const service = project.services[name];
     if (service?.build === undefined) return;
     await Promise.all(contextServices(project, name).map(start));
+    const { args, secrets, withheld } = buildVariablesOf(service, loaded.source.variables);
+    if (withheld.length > 0)
+      events.write({
+        kind: 'warning',
+        message:
+          `the build of ${name} gets no value for ARG ${withheld.join(', ')}, because an image shows its arguments, ` +
+          'and these are secrets or look like passwords: see "Variables in builds" in docs/init.md',
+      } satisfies DeployEvent);
     const input = buildInputOf({
+      secrets,
       project,
       name,
       service,
-      build: { ...service.build, args: { ...proxyVariables, ...service.build.args } },
+      build: { ...service.build, args: { ...proxyVariables, ...args, ...service.build.args } },
       environment,
       secretEnvironments,
       cwd,

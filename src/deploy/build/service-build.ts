@@ -16,6 +16,8 @@ export type ServiceBuild = {
   readonly build: Build;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly secretEnvironments?: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** Beside those of `build`, in base64. */
+  readonly secrets?: Readonly<Record<string, string>>;
   readonly cwd: string;
   /** The flags of the command take precedence over the compose file. */
   readonly flags: BuildFlags;
@@ -92,7 +94,7 @@ export function buildInputOf(of: ServiceBuild): BuildInput {
         ip: one.slice(one.indexOf('=') + 1),
       })),
       allowsHostNetwork: build.entitlements?.includes('network.host') === true,
-      secrets: secretsOf(of, cwd),
+      secrets: { ...of.secrets, ...secretsOf(of, cwd) },
       sshSockets,
       ulimits: Object.entries(build.ulimits ?? {}).map(([name, limit]) => ({
         name,

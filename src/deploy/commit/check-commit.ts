@@ -1,6 +1,7 @@
 import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
+import { publicDatabase } from '../../model/data/public-database.ts';
 import type { Project } from '../../model/project.ts';
 import type { Access } from '../access.ts';
 import { buildServices, noBuildFlags } from '../build/build-services.ts';
@@ -35,6 +36,11 @@ export async function* checkCommit(
     note(error, 'services');
   }
   const { services } = loaded.deployment.project;
+  for (const one of Object.entries(services)) {
+    const found = publicDatabase(loaded.deployment.project.name, one);
+    if (found !== null)
+      yield { kind: 'warning', message: `${found.cause}; ${found.fix}`, isForEnd: true };
+  }
   const builds = [loaded, ...(tested === null ? [] : [tested])].flatMap((of) =>
     Object.entries(of.deployment.project.services)
       .filter(

@@ -1,57 +1,86 @@
-import { basename, dirname } from 'node:path';
+import { basename, relative } from 'node:path';
 import type { Client } from '../../api/client.ts';
 import { readRevision } from '../../api/revisions.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import { generate, type Generated } from '../../init/generate.ts';
-import type { Folder } from '../../init/recipe.ts';
+import { unrelatedFile } from '../../init/other-compose.ts';
+import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
+import { type AppOptions, optionCommand } from '../../model/app-options.ts';
+import { generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
-import { textAt } from '../revisions/from-revision.ts';
 import { sourceFolder } from '../source-folder.ts';
+import { withGeneratedFile } from './generated-file.ts';
+import { withOptionsFile } from './options-file.ts';
 
-const generatedName = 'compose.generated.yaml';
-const directoriesMax = 5_000;
-/** A compose file in these is not meant for production. */
-const otherPurposes =
-  /^(?:\.(?!docker$|deploy$).*|node_modules|vendor|docs?|examples?|samples?|tests?|__tests__|e2e|fixtures|dev)$/;
-
-/** `owner`: the application that has the settings of the repository. */
-type Asking = { readonly owner: string; readonly client: Client<unknown> };
+type Asking = {
+  /** The application that has the settings of the repository. */
+  readonly owner: string;
+  readonly client: Client<unknown>;
+  readonly options?: AppOptions | undefined;
+  readonly isUpload?: boolean | undefined;
+};
 
 /**
- * Gives a checkout without a compose file at its top the only one of its subdirectories, or else a generated one.
+ * Chooses the compose file of a checkout: that at its top, the only one of its subdirectories, or a generated one.
  * Errors: CLI_NO_COMPOSE_FILE, CLI_FILE_UNREADABLE.
  */
-export async function* withComposeFile(
-  source: ProjectSource,
-  { owner, client }: Asking,
-): Reporting<ProjectSource> {
-  if (findProject(source, source).input.files.length > 0) return source;
-  const folder = sourceFolder(source.cwd);
+export async function* withComposeFile(source: ProjectSource, asking: Asking): Reporting<ProjectSource> {
+  const { owner, client, options = {} } = asking;
+  const { dir = '.' } = options;
+  const given = { ...options, owner, suggest: (flags: string): string => optionCommand(asking, flags) };
+  const atTop = findProject(source, source).input.files.map((one) => relative(source.cwd, one));
+  const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
+  if (isNamed) return yield* withOptionsFile(source, given);
+  const top = sourceFolder(source.cwd);
   const { revision } = await client.call(readRevision, { project: source.projectName ?? owner });
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
   const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
-  const file = chooseFile(composeFilesIn(folder), { running, owner });
-  if (file !== null) {
-    yield { kind: 'note', text: `The commit has no compose file at its top, so ${file} is used` };
-    return { ...source, file: [file] };
+  const isAtTop = dir === '.' && atTop.length > 0;
+  const found = isAtTop
+    ? atTop
+    : composeFilesIn(folderBelow(top, dir)).map((one) => (dir === '.' ? one : `${dir}/${one}`));
+  const unrelated = found.map((one) => unrelatedFile(top, one, dir));
+  const [first] = unrelated.every((one) => one !== null) ? unrelated : [];
+  const toGenerate = `to deploy the project: ${given.suggest(`--dir ${shellWord(dir)}${first?.flags}`)}`;
+  const toKeep = `to deploy that file: ${given.suggest(`--file ${shellWord(found[0] ?? '')}`)}`;
+  if (first !== undefined) {
+    const isAsked =
+      options.dir !== undefined ||
+      (running === null && first.isForLaptop && Object.keys(options).length > 0);
+    // A file that runs is only replaced if it has nothing but databases.
+    const mayReplace = first.isForLaptop || running === null || running === generatedName;
+    if ((isAsked && mayReplace) || (running === generatedName && first.isForLaptop)) {
+      yield { kind: 'note', text: `${first.message}, so it is left out; ${toKeep}` };
+      return yield* withGeneratedFile(source, revision, given);
+    }
+    if (running === null && first.isForLaptop)
+      throw new AppError({
+        code: 'CLI_NO_COMPOSE_FILE',
+        message: first.message,
+        hint: `${toGenerate}; ${toKeep}`,
+      });
+    yield {
+      kind: 'warning',
+      message: `${first.message}; ${mayReplace ? `${toGenerate}; ` : ''}${toKeep}, which ends this warning`,
+    };
   }
-  const { title, compose, notes, port } = generated(folder);
-  const lines = [
-    `The commit has no compose file. Found ${title}`,
-    ...notes,
-    'This file is used. To keep and change it, run flotilla init in the repository:',
-    compose.trimEnd().replace(/^(?=.)/gm, '    '),
-    ...(source.override
-      ? []
-      : [`To give it a domain: flotilla ingress add ${owner} DOMAIN${port ? '' : ' --port PORT'}`]),
-  ];
-  for (const text of lines) yield { kind: 'note', text };
-  const texts = new Map([[`${source.cwd}/${generatedName}`, compose]]);
-  return { ...source, file: [generatedName], fileAt: (path) => textAt(texts, path) };
+  if (isAtTop) return yield* withOptionsFile(source, given);
+  // With --dir, only a file with a usual name in that very directory counts.
+  const usual = chooseFiles(`/${dir}`, new Set(top.names(dir)))?.files.slice(0, 1) ?? [];
+  const file = chooseFile(options.dir === undefined ? found : usual.map((one) => one.slice(1)), {
+    ...asking,
+    running,
+  });
+  if (file === null) return yield* withGeneratedFile(source, revision, given);
+  yield {
+    kind: 'note',
+    text:
+      dir === '.' ? `The commit has no compose file at its top, so ${file} is used` : `${file} is used`,
+  };
+  return yield* withOptionsFile({ ...source, file: [file] }, given);
 }
 
 /**
@@ -60,7 +89,7 @@ export async function* withComposeFile(
  */
 export function chooseFile(
   found: readonly string[],
-  { running, owner }: { readonly running: string | null; readonly owner: string },
+  { running, owner, isUpload }: Pick<Asking, 'owner' | 'isUpload'> & { readonly running: string | null },
 ): string | null {
   if (running !== null && found.includes(running)) return running;
   const isFree = running === null || running === generatedName;
@@ -78,41 +107,15 @@ export function chooseFile(
         }
       : {
           message: `${message}, but it has ${found.slice(0, 5).join(', ')}`,
-          hint: `name the one to deploy: flotilla git update ${owner} --file ${shellWord(first)}`,
+          hint: `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${shellWord(first)}`)}${isFree ? '; to generate one instead, give --dir .' : ''}`,
         }),
   });
 }
 
 /** Those nearest to the top come first. */
 export function composeFilesIn(folder: Folder): string[] {
-  const found: string[] = [];
-  const dirs = ['.'];
-  for (const dir of dirs) {
-    const paths = folder.names(dir).map((name) => (dir === '.' ? name : `${dir}/${name}`));
-    for (const path of paths) {
-      const name = basename(path);
-      if (/^(?:docker-)?compose\b.*\.ya?ml$/.test(name)) found.push(path);
-      else if (dirs.length < directoriesMax && !otherPurposes.test(name) && mayBeSearched(path))
-        dirs.push(path);
-    }
-  }
-  return found.filter((one) => !overrideNames.includes(basename(one)));
-}
-
-/** The depth is limited, because a link can lead back to its parent. */
-function mayBeSearched(path: string): boolean {
-  return !/.\.\w+$/.test(basename(path)) && dirname(path).split('/').length <= 3;
-}
-
-function generated(folder: Folder): Generated {
-  try {
-    return generate(folder, { databases: [], isOneFile: true });
-  } catch (error) {
-    if (!isAppError(error, 'CLI_UNKNOWN_PROJECT')) throw error;
-    throw new AppError({
-      code: 'CLI_NO_COMPOSE_FILE',
-      message: `the commit has no compose file, and none can be generated: ${error.message}`,
-      hint: error.hint,
-    });
-  }
+  return pathsIn(folder).filter(
+    (one) =>
+      /^(?:docker-)?compose\b.*\.ya?ml$/.test(basename(one)) && !overrideNames.includes(basename(one)),
+  );
 }

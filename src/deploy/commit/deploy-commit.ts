@@ -45,7 +45,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   };
   const parent = isPreview(projectName, job.variables) ? parentInName(projectName) : null;
   const { client } = access;
-  const source = yield* withComposeFile(checkout, { owner: parent ?? projectName, client });
+  const source = yield* withComposeFile(checkout, { ...job, owner: parent ?? projectName, client });
   const owner = parent === null ? projectName : `${parent} --for previews`;
   const loaded = yield* loadCheckout(source, [], { owner, client });
   yield* describeFiles(job, loaded, parent ?? projectName);

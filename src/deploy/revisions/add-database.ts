@@ -1,12 +1,13 @@
 import { badRequest } from '../../base/bad-request.ts';
-import { databaseFile } from '../../init/databases.ts';
+import { databaseFiles } from '../../init/databases.ts';
+import { settingsOwnerOf } from '../../model/generated-keys.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideEdit } from '../../model/revisions/override.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { checkServiceNames } from '../load-project.ts';
 
-type Present = {
+export type Present = {
   readonly projectName: string;
   readonly text: string;
   /** That of the running revision; null if there is none. */
@@ -33,10 +34,10 @@ export function withDatabase(
   if (project?.services[service]?.environment?.[names.variable])
     throw badRequest(
       `service ${service} has ${names.variable} already, and would no longer use its present database`,
-      `first remove the variable from the compose file, or with: flotilla env rm ${projectName} ${names.variable}`,
+      `first remove the variable from the compose file or from the repository's .env, or if it is stored, with: flotilla env rm ${projectName} ${names.variable}`,
     );
   const edited = withAdditions(text, [
-    databaseFile(database, service),
+    ...databaseFiles({ kind: database }, [service]),
     ...(project === null ? [] : commonNetwork(project, { client: service, server: names.service })),
   ]);
   if (edited !== null) return edited;
@@ -48,7 +49,7 @@ export function withDatabase(
 }
 
 /** The compose file, if one is needed, that lets a service with networks of its own reach the database. */
-function commonNetwork(
+export function commonNetwork(
   { services, networks }: Project,
   { client, server }: { readonly client: string; readonly server: string },
 ): string[] {
@@ -67,20 +68,30 @@ function commonNetwork(
 }
 
 /** The service that is the application itself. */
-function clientIn(project: Project | null, projectName: string): string {
+export function clientIn(project: Project | null, projectName: string): string {
   if (project === null)
-    throw badRequest(`${projectName} is not deployed, so its services are not known`, 'add --service');
-  const databases = Object.values(databaseNames).map((one) => one.service);
-  const all = Object.entries(project.services).filter(([name]) => !databases.includes(name));
-  const likely = [
-    all.filter(([, one]) => one.build !== undefined),
-    all.filter(([, one]) => routesOf(one).length > 0),
-    all,
-  ].find((some) => some.length > 0);
-  const names = (likely ?? []).map(([name]) => name);
+    throw badRequest(
+      `${projectName} is not deployed, so its services are not known`,
+      'add --service; or give git update or deploy the option --with or --volume',
+    );
+  const names = ownServices(project);
   if (names.length === 1 && names[0] !== undefined) return names[0];
   throw badRequest(
     `${projectName} has several services: ${Object.keys(project.services).sort().join(', ')}`,
     'name one with --service',
   );
+}
+
+/** The services that may be the application itself. */
+export function ownServices({ services }: Project): string[] {
+  const databases = Object.values(databaseNames).map((one) => one.service);
+  const all = Object.entries(services).filter(
+    ([name, one]) => !databases.includes(name) && settingsOwnerOf(one) === undefined,
+  );
+  const likely = [
+    all.filter(([, one]) => one.build !== undefined),
+    all.filter(([, one]) => routesOf(one).length > 0),
+    all,
+  ].find((some) => some.length > 0);
+  return (likely ?? []).map(([name]) => name);
 }

@@ -8,6 +8,7 @@ import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { withDatabase } from './add-database.ts';
 import { withoutDatabase } from '../../spec/print/edit-databases.ts';
+import { withVolume } from './add-volume.ts';
 
 type Present = {
   readonly projectName: string;
@@ -27,6 +28,8 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   if (edit.kind === 'replace') return { text: edit.text };
   if (edit.kind === 'add-database')
     return { text: withDatabase(edit, { ...present, project: await present.loadRunning() }) };
+  if (edit.kind === 'add-volume')
+    return { text: withVolume(edit, { ...present, project: await present.loadRunning() }) };
   const { projectName } = present;
   if (edit.kind === 'remove-database') {
     const text = withoutDatabase(present.text, edit.database);

@@ -5,6 +5,7 @@ import { sourceKind } from '../../dockerfile/source-kind.ts';
 import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
+import { builtInVariables } from '../../model/generated-keys.ts';
 import type { Build, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
 import { packTexts } from '../../os/packed-files.ts';
@@ -56,6 +57,7 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
   ];
   if (hasError(all)) throw invalidProject(all, loaded.files.reader);
   if (all.length > 0) yield { kind: 'diagnostics', ...withSources(all, loaded.files.reader) };
+  yield* unbuiltVariables(loaded, kept);
   const fromDisk = new Packer({ mayList: false });
   for (const path of hasDirectory && unknown.length > 0 && (await options.isPacked()) ? unknown : []) {
     const reason = pathExistsSync(path) ? fromDisk.addCopy(path) : undefined;
@@ -66,6 +68,28 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
       };
   }
   return { ...deliveredAgain(loaded, known), files: { ...known, ...fromDisk.files }, changed, kept };
+}
+
+/** Names the changed variables whose former values may be in an image that stays. */
+async function* unbuiltVariables({ source, files }: LoadedProject, kept: readonly string[]): Reporting {
+  const { revision, variables = {}, projectName } = source;
+  const former = { ...revision?.source.shadowed, ...revision?.source.stored };
+  const wanted = kept.map((name) => builtInVariables(files.project.services[name]?.build));
+  const names = Object.keys({ ...former, ...variables }).filter(
+    (name) =>
+      former[name] !== variables[name]?.value &&
+      variables[name]?.isGenerated !== true &&
+      wanted.some((one) => one === 'all' || one?.includes(name)),
+  );
+  if (names.length === 0) return;
+  const command =
+    revision?.commit === undefined ? 'flotilla compose up --build' : `flotilla git sync ${projectName}`;
+  yield {
+    kind: 'warning',
+    message:
+      `the image was built with other values of ${names.sort().join(', ')}. ` +
+      `If its build reads them, a new build is needed: ${command}, or flotilla deploy`,
+  };
 }
 
 /** `unknown`: the paths that are only read, and that neither the revision nor the editor has. */

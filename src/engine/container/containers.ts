@@ -21,7 +21,7 @@ import { Freezes } from './freezes.ts';
 import { openStoppedRoot } from './stopped-root.ts';
 import { keyedLock } from './keyed-lock.ts';
 import { leasesOf } from './leases.ts';
-import { imageMountsOf, infoOf, isRunning, mountsVolume } from './managed-container.ts';
+import { rootfsOf, imageMountsOf, infoOf, isRunning, mountsVolume } from './managed-container.ts';
 import type { ManagedContainer } from './managed-container.ts';
 import { canLaunchEarly, prepareEarly } from './prepare-early.ts';
 import { normalizePath } from './process.ts';
@@ -200,6 +200,9 @@ export class NodeContainers implements Containers {
     );
 
   readonly pack: Containers['pack'] = (id) => packContainer(this.#context, this.#need(id));
+
+  readonly withRoot: Containers['withRoot'] = (id, work) =>
+    this.#locked(id, async () => work(await this.#context.rootfs.mount(id, rootfsOf(this.#need(id)))));
 
   readonly user: Containers['user'] = (id) =>
     this.#locked(id, () => userOfContainer(this.#context, this.#need(id)));

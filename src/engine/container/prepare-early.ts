@@ -1,4 +1,8 @@
-import { closeRootfs, openRootfs } from '../../os/rootfs.ts';
+import { containerKeepsData } from '../../model/generated-keys.ts';
+import { closeFd } from '../../os/fd-ops.ts';
+import { closeRootfs, ensureTarget, openEntryInside, openRootfs, type Rootfs } from '../../os/rootfs.ts';
+import { setOwnerAndMode } from '../../os/sync-files.ts';
+import { userOfContainer } from './container-files.ts';
 import type { EngineContext } from './engine-context.ts';
 import { mountImage } from './image-mounts.ts';
 import { rootfsOf } from './managed-container.ts';
@@ -46,6 +50,11 @@ export async function prepareEarly(context: EngineContext, container: ManagedCon
   for (const mount of mounts) if (mount.kind === 'image') await mountImage(context, container, mount);
   const root = openRootfs(await context.rootfs.mount(container.id, rootfsOf(container)));
   try {
+    if (containerKeepsData(container.spec.labels)) {
+      const user = await userOfContainer(context, container);
+      for (const one of mounts)
+        if (one.kind === 'volume' && !one.subpath) addOwnDir(root, normalizePath(one.target), user);
+    }
     for (const mount of mounts)
       if (mount.kind === 'volume' && !mount.noCopy && (mount.subpath ?? '') === '')
         await context.volumes.offerOwner(mount.volumeName, { root, target: mount.target });
@@ -61,5 +70,21 @@ export async function prepareEarly(context: EngineContext, container: ManagedCon
       });
   } finally {
     closeRootfs(root);
+  }
+}
+
+/** Creates a directory that the image lacks for the container's user, so that a new volume there is writable. */
+function addOwnDir(
+  root: Rootfs,
+  path: string,
+  user: { readonly uid: number; readonly gid: number },
+): void {
+  const present = openEntryInside(root, path);
+  const entry = present ?? openEntryInside(root, ensureTarget(root, path, 'dir'));
+  if (entry === null) return;
+  try {
+    if (present === null) setOwnerAndMode(`/proc/self/fd/${entry.fd}/.`, user, 0o755);
+  } finally {
+    closeFd(entry.fd);
   }
 }

@@ -10,11 +10,15 @@ import type { ImageDir } from './image-owner.ts';
 /**
  * Copies the image's directory, with owners, modes and times, to `to` in the volume's own directory `dir`. A crash
  * leaves nothing there, or everything. The source is read through a descriptor in the container's root.
- * Out: whether the image has the directory.
+ * `only`: relative paths of the files to copy, instead of all. Out: whether the image has the directory.
  */
 export async function copyUp(
   { root, target }: ImageDir,
-  { dir, to }: { readonly dir: string; readonly to: string },
+  {
+    dir,
+    to,
+    only,
+  }: { readonly dir: string; readonly to: string; readonly only?: readonly string[] | undefined },
 ): Promise<boolean> {
   const source = openDirInside(root, target);
   if (source === null) return false;
@@ -22,9 +26,16 @@ export async function copyUp(
   try {
     await removeTree(fresh);
     await ensureDir(fresh, 0o755);
-    const child = startChild(['cp', '-a', '--reflink=auto', '/proc/self/fd/3/.', fresh], {
-      stdio: ['ignore', 'ignore', 'pipe', source],
+    const some = 'cd /proc/self/fd/3 && xargs -0 cp -a --parents -t "$0" && chown --reference=. "$0"';
+    const argv =
+      only === undefined
+        ? ['cp', '-a', '--reflink=auto', '/proc/self/fd/3/.', fresh]
+        : ['sh', '-c', some, fresh];
+    const child = startChild(argv, {
+      stdio: [only === undefined ? 'ignore' : 'pipe', 'ignore', 'pipe', source],
     });
+    // The exit code reports a failure.
+    child.stdin?.on('error', () => undefined).end(only?.join('\0'));
     let complaint = '';
     child.stderr?.on('data', (chunk: Buffer) => {
       if (complaint.length < 4096) complaint += chunk.toString('utf8');

@@ -2,5 +2,9 @@ services:
   web:
     {{build}}
     restart: unless-stopped
-    {{init}}
     {{expose}}
+    # On a server, .env stands for the variables of `flotilla env set`.
+    {{shared}}
+    {{generate}}
+  {{others}}
+{{volumes}}

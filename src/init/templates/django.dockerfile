@@ -2,12 +2,13 @@
 COPY <<'END' /opt/settings/container_settings.py
 import os
 import dj_database_url
+{{keyBefore}}
 from {{module}} import *
 
 DEBUG = os.environ.get("DJANGO_DEBUG") == "1"
-SECRET_KEY = os.environ.get("DJANGO_SECRET_KEY") or SECRET_KEY
+SECRET_KEY = {{key}}
 # The proxy only passes on requests for the application's own domains, and says which of them came by HTTPS.
-ALLOWED_HOSTS = os.environ.get("DJANGO_ALLOWED_HOSTS", "").split() or globals().get("ALLOWED_HOSTS") or ["*"]
+ALLOWED_HOSTS = os.environ.get("DJANGO_ALLOWED_HOSTS", "").split() or {{hosts}}
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 if "LOGGING" not in globals():
     LOGGING = {

@@ -1,9 +1,4 @@
 services:
-  {{service}}:
-    environment:
-      DATABASE_URL: mysql://app:${DB_PASSWORD:?}@db:3306/app
-    depends_on:
-      db: {condition: service_healthy}
   db:
     image: mariadb:11.4
     restart: unless-stopped

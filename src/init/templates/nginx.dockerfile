@@ -21,7 +21,10 @@ http {
     listen 8080;
     root /srv/site;
     location ~ /\.(?!well-known/) { return 404; }
-    location ~ \.(css|js|mjs|map|json|wasm|ico|png|jpe?g|gif|svg|webp|avif|woff2?)$ { try_files $uri =404; }
+    error_page 404 /404.html;
+    location = /404.html { try_files $uri =404; }
+    location ~ \.mjs$ { default_type text/javascript; }
+    location ~ \.(css|js|map|json|wasm|ico|png|jpe?g|gif|svg|webp|avif|woff2?)$ { try_files $uri =404; }
     location / {
       add_header Cache-Control no-cache;
       try_files $uri $uri.html $uri/ {{fallback}};

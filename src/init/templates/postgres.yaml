@@ -1,9 +1,4 @@
 services:
-  {{service}}:
-    environment:
-      DATABASE_URL: postgresql://app:${DB_PASSWORD:?}@db:5432/app
-    depends_on:
-      db: {condition: service_healthy}
   db:
     image: postgres:17
     restart: unless-stopped

@@ -4,6 +4,7 @@ RUN python -m venv /opt/venv
 ENV VIRTUAL_ENV=/opt/venv PATH=/opt/venv/bin:$PATH
 WORKDIR /app
 {{install}}
+{{build}}
 
 FROM python:{{version}}-slim
 {{libraries}}
@@ -12,7 +13,8 @@ ENV PATH=/opt/venv/bin:$PATH PYTHONPATH={{path}} PYTHONUNBUFFERED=1 HOME=/home/a
 COPY --from=build /opt/venv /opt/venv
 WORKDIR /app
 {{settings}}
-COPY --chown=1000:1000 . .
+COPY --chown=1000:1000 {{source}} .
+{{volumes}}
 USER 1000:1000
 EXPOSE {{port}}
 CMD {{command}}

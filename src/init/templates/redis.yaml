@@ -1,9 +1,4 @@
 services:
-  {{service}}:
-    environment:
-      REDIS_URL: redis://default:${REDIS_PASSWORD:?}@redis:6379
-    depends_on:
-      redis: {condition: service_healthy}
   redis:
     image: redis:8
     restart: unless-stopped

@@ -95,3 +95,8 @@ export function partText({ kind, name, owner }: Pick<Part, 'kind' | 'name' | 'ow
     ? `Path ${name}`
     : `Anonymous volume ${name} of ${owner?.serviceName}.${owner?.slot}`;
 }
+
+/** Whether a backup has any data. The restore of one without proves nothing. */
+export function hasSavedData({ parts }: Pick<Manifest, 'parts'>): boolean {
+  return parts.some((one) => one.sizeBytes > 0);
+}

@@ -210,6 +210,9 @@ const lifecycle: readonly Verdict[] = [
     'x-autoscale',
     'x-canary',
     'x-generate',
+    'x-keep-data',
+    'x-settings-of',
+    'x-public',
   ),
   // The client has dealt with these. A build is a request of its own: actions/confine/builds.ts.
   ...allowed('build', 'develop', 'attach', 'env_file', 'label_file', 'extends', 'profiles'),

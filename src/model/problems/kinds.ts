@@ -48,6 +48,8 @@ export const problemKinds = [
   'standby-waiting',
   'failed-over',
   'volume-emptied',
+  'data-outside-volume',
+  'database-public',
   'release-failed',
   'settings-not-applied',
   'files-outdated',

@@ -9,6 +9,7 @@ import {
   time,
   type ValueOf,
 } from '../../base/shape.ts';
+import { ownDataShape } from '../data/own-data.ts';
 import { conflictShape } from '../machine-survey.ts';
 
 export type NodeUsage = ValueOf<typeof nodeUsageShape>;
@@ -67,6 +68,8 @@ export const nodeReportShape = object({
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
   conflicts: optional(listOf(conflictShape)),
+  /** Of the containers whose data Flotilla looks after. */
+  ownData: optional(listOf(ownDataShape)),
   withheld: optional(listOf(withheldShape)),
   /** While its disk is filling: the largest user, if it has a notable part in that. */
   diskUser: optional(diskUserShape),

@@ -1,7 +1,8 @@
-import { type Document, isMap, isNode, isScalar, parseDocument, type YAMLMap } from 'yaml';
+import { type Document, isMap, isNode, isScalar, isSeq, parseDocument, type YAMLMap } from 'yaml';
+import { isRecord, type JsonRecord } from '../../base/record.ts';
 
 /**
- * Adds the keys of other compose files to the text of one. Comments and all else stay.
+ * Adds the keys of other compose files to the text of one. Lists are joined. Comments and all else stay.
  * null: the text has errors, has one of the values already, or has a list or an alias where a key belongs.
  */
 export function withAdditions(text: string, additions: readonly string[]): string | null {
@@ -14,6 +15,7 @@ export function withAdditions(text: string, additions: readonly string[]): strin
 }
 
 function addKeys(target: unknown, source: unknown): boolean {
+  if (isSeq(target) && isSeq(source)) return target.items.push(...source.items) > 0;
   if (!isMap(target) || !isMap(source)) return false;
   target.flow = false;
   return source.items.every((pair) => {
@@ -43,4 +45,19 @@ function namesIn(service: YAMLMap): string[] {
   const given = service.get('x-generate');
   const names: unknown = isNode(given) ? given.toJSON() : given;
   return [names].flat().filter((one) => typeof one === 'string');
+}
+
+/** The services of a compose file before interpolation. None if it has errors, or includes other files. */
+export function writtenServices(text: string): JsonRecord[] {
+  const document = parseDocument(text, { merge: true });
+  if (document.errors.length > 0 || document.has('include')) return [];
+  try {
+    const file: unknown = document.toJS();
+    return isRecord(file) && isRecord(file['services'])
+      ? Object.values(file['services']).filter(isRecord)
+      : [];
+  } catch {
+    // The loader reports what is wrong with its aliases.
+    return [];
+  }
 }

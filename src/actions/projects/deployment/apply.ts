@@ -21,6 +21,8 @@ export type Applied = Admitted & {
   readonly response: ControlResponse;
   /** The revision that worked before. */
   readonly before: RevisionObject | null;
+  /** For an atomic deployment: the IDs of the routes that had a serving container before. */
+  readonly servedRoutes: ReadonlySet<string> | null;
   /** Ends what the policies do for a deployment that has succeeded. */
   readonly keepImages?: (() => Promise<ChangeEvent[]>) | undefined;
 };
@@ -70,7 +72,19 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
     renewAnonVolumes || removeOrphans ? await protectedVolumesOf(context, deployment.project.name) : [];
   lastCheck?.();
   const before = context.queries.workingRevision(deployment.project.name);
-  return { ...admitted, before, response: await context.control.deploy(deployment, checked, dropped) };
+  const routes =
+    deployment.options.isAtomic === true ? context.queries.routed().flatMap((one) => one.routes) : null;
+  const servedRoutes =
+    routes &&
+    new Set(
+      routes.flatMap(({ id, servers }) => (servers.some((one) => one.state === 'serving') ? id : [])),
+    );
+  return {
+    ...admitted,
+    before,
+    servedRoutes,
+    response: await context.control.deploy(deployment, checked, dropped),
+  };
 }
 
 /** Stores the deployment, and notes that the application uses its images from now on. */

@@ -17,7 +17,15 @@ type Remark = (applied: Applied) => Events | Promise<Events>;
 export type Remarks = { readonly onSuccess: readonly Remark[]; readonly onFailure: readonly Remark[] };
 
 export const deploymentRemarks: Remarks = {
-  onSuccess: [keptImages, blockedTraffic, pausedContainers, failoverRisks, routes, routedPorts],
+  onSuccess: [
+    keptImages,
+    blockedTraffic,
+    pausedContainers,
+    failoverRisks,
+    routes,
+    routedPorts,
+    firstVisits,
+  ],
   // A firewall may be the reason why a service has not become healthy.
   onFailure: [blockedTraffic, partlyDeployed],
 };
@@ -96,6 +104,20 @@ function routedPorts(applied: Applied): Events | Promise<Events> {
     return closedPortWarnings(context, scope, caller.signal);
   }
   return awaitRoutedPorts(context, caller, { name: deployment.project.name, services, timeoutMs });
+}
+
+/** Only an atomic deployment, such as a push or a new domain, has waited until its containers serve. */
+async function firstVisits({ context, caller, deployment, servedRoutes }: Applied): Promise<Events> {
+  if (servedRoutes === null) return [];
+  const added = context.queries
+    .routed()
+    .flatMap((one) =>
+      one.projectName === deployment.project.name && one.maintenance === undefined ? one.routes : [],
+    )
+    .filter((one) => !servedRoutes.has(one.id));
+  if (added.length === 0) return [];
+  const { firstVisit } = await import('../../ingress/first-visit.ts');
+  return (await Promise.all(added.map((one) => firstVisit(context, one, caller.signal)))).flat();
 }
 
 /** An atomic deployment undoes itself, and the error of a single service says what has become of it. */

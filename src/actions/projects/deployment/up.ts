@@ -1,4 +1,5 @@
 import { lockData, requireDeployable } from '../../../manager/data-lock.ts';
+import { keepsData } from '../../../model/generated-keys.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import type { ManagerContext } from '../../context.ts';
 import {
@@ -42,9 +43,15 @@ export async function* up(
   yield* shareImages(plan);
   const admitted = yield* admit(plan);
   using _lock = await lockData(context, { operation: 'deployment', project: name });
-  // A restore may have begun while the images were fetched.
-  const applied = await apply(admitted, () => requireDeployable(context, name));
-  yield* followDeployment(applied, deploymentRemarks);
+  const deploy = async function* (ready: typeof admitted): Events {
+    // A restore may have begun while the images were fetched.
+    const applied = await apply(ready, () => requireDeployable(context, name));
+    yield* followDeployment(applied, deploymentRemarks);
+  };
+  const { project, configFiles } = admitted.deployment;
+  if (!Object.values(project.services).some((one) => keepsData(one, configFiles)))
+    return yield* deploy(admitted);
+  yield* (await import('../../own-data/in-deployments.ts')).keepingData(admitted, deploy);
 }
 
 /** Creates the containers of a backup. The restore has the lock, and brings the data. */

@@ -63,7 +63,7 @@ export function protectionOf(view: View, projectName: string): Protection {
   });
   const all = [...data.values()].flat();
   const hasData = all.length > 0 || owned.length > 0;
-  const provedMs = provedMsOf(view, projectName, all);
+  const provedMs = hasData ? provedMsOf(view, projectName, all) : null;
   // Who runs an application without data on one machine knows that it needs that machine.
   const isObvious = !hasData && nodes.length === 1;
   return { hasData, ...unsavedOf(view, projectName, all), provedMs, risks: isObvious ? [] : risks };

@@ -19,6 +19,7 @@ import { fieldOf } from '../../parts/dialog.tsx';
 import { Choice, Field, MoreFields, wordsOf } from '../../parts/fields.tsx';
 import { LoginFields, loginsOf } from '../../parts/login-fields.tsx';
 import { Badge } from '../../parts/marks.tsx';
+import { changedOptions, OptionFields } from './option-fields.tsx';
 
 const runStatuses: Readonly<Record<ReturnType<typeof stateText>, Status>> = {
   waiting: { tone: 'busy', label: 'Waiting' },
@@ -78,6 +79,7 @@ export async function saveRepository(
     files: changedWords('files'),
     profiles: changedWords('profiles'),
     previews: changedWords('previews'),
+    options: changedOptions(form, present?.options),
     hasWebhook: form.has('webhook'),
     ...(form.has('status') !== hadStatus && { reportsStatus: !hadStatus }),
     ...(statusToken !== '' && { statusToken }),
@@ -150,6 +152,7 @@ export function GitFields({
       <Choice name="webhook" defaultChecked={present?.hasWebhook}>
         Create a webhook, so that a push is noticed at once
       </Choice>
+      <OptionFields present={present?.options} />
       <MoreFields title="Releases and commit statuses">
         <Field
           label="Follow tags"

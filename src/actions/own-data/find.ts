@@ -1,0 +1,61 @@
+import { findOwnData } from '../../api/own-data.ts';
+import { listVolumes } from '../../api/volumes.ts';
+import { copyLabels, isOldCopy } from '../../model/data/data-hold.ts';
+import { type OwnData, ownDataLabels } from '../../model/data/own-data.ts';
+import { supports } from '../../model/node-version.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
+import type { ManagerContext } from '../context.ts';
+
+const answerMsMax = 5_000;
+
+/** The tasks of an application's services that are not on their way out. */
+export function lastingTasks({ queries }: ManagerContext, project: string): TaskObject[] {
+  return queries
+    .tasks(project)
+    .filter(
+      (one) => one.desired !== 'removed' && queries.get('service', one.serviceId)?.run === undefined,
+    );
+}
+
+/** What the containers of these tasks have written outside of their volumes, on the nodes that answer. */
+export async function ownDataOf(
+  context: ManagerContext,
+  tasks: readonly TaskObject[],
+): Promise<OwnData[]> {
+  const byNode = Map.groupBy(tasks, (one) => one.nodeId);
+  const results = await askNodes(context, {
+    nodes: context.queries.all('node').filter((one) => byNode.has(one.id) && supports(one, 'ownData')),
+    msMax: answerMsMax,
+    ask: (node, late) => {
+      const containers = Object.fromEntries(
+        (byNode.get(node.id) ?? []).map((one) => [one.containerId, []]),
+      );
+      return node.call(findOwnData, { body: { containers } }, late);
+    },
+  });
+  return [...answersOf(results).values()].flat();
+}
+
+/** Gives records to the volumes in which nodes have saved such data by themselves, so that commands find them. */
+export async function recordSavedData(context: ManagerContext): Promise<void> {
+  const { queries, resources } = context;
+  const lists = await askNodes(context, {
+    nodes: queries.all('node'),
+    msMax: answerMsMax,
+    ask: (node, late) => node.call(listVolumes, {}, late),
+  });
+  for (const [nodeId, volumes] of answersOf(lists))
+    for (const { name, labels } of volumes)
+      if (
+        ownDataLabels.path in labels &&
+        isOldCopy({ labels }) &&
+        !queries.all('volume').some((one) => one.name === name)
+      )
+        await resources.createVolume({
+          name,
+          labels,
+          nodeId,
+          ownerName: labels[copyLabels.owner]?.split('/')[0] ?? null,
+        });
+}

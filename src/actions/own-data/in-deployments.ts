@@ -1,0 +1,174 @@
+import { findOwnData, saveOwnData } from '../../api/own-data.ts';
+import { badRequest } from '../../base/bad-request.ts';
+import { waitUntil } from '../../base/wait-until.ts';
+import { keptAdvice } from '../../model/data/data-hold.ts';
+import { type OwnData, ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
+import { isDatabaseName, keepsData, linkedSuffix, settingsOwnerOf } from '../../model/generated-keys.ts';
+import { runRecords } from '../../model/git.ts';
+import { nodeGap } from '../../model/node-version.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import { volumeLabelsOf } from '../../model/services/names.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import type { Admitted } from '../projects/deployment/apply.ts';
+import { startedServices } from '../projects/preflight.ts';
+import { lastingTasks, ownDataOf, recordSavedData } from './find.ts';
+
+type Events = AsyncGenerator<ChangeEvent, void, undefined>;
+
+/** A path that a container has written to, and at which its next version mounts the volume `key`. */
+type Taking = { readonly task: TaskObject; readonly data: OwnData; readonly key: string };
+
+const removalMsMax = 60_000;
+
+/**
+ * Runs a deployment whose services keep their data. A new volume first gets the files that the container has at its
+ * place. Afterwards, it names the data that was set aside, and the data that still has no volume.
+ */
+export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) => Events): Events {
+  const { context, caller, deployment } = admitted;
+  const { control } = context;
+  const projectName = deployment.project.name;
+  const takings = await takingsOf(admitted);
+  const others = (await ownDataOf(context, keepingTasks(admitted))).filter(
+    (one) => one.isKept && !takings.some(({ data }) => data.keptAs === one.keptAs),
+  );
+  const before = [...others, ...takings.map((one) => one.data)];
+  const running = takings.filter(
+    ({ task }) => task.desired === 'running' && task.status.state !== 'exited',
+  );
+  const scope = { projectName, services: [...new Set(running.map((one) => one.task.serviceName))] };
+  try {
+    if (running.length > 0) {
+      const { revision: fromRevision } = await control.stop({ ...scope, stopGraceMs: null });
+      yield* control.progress({ ...scope, fromRevision, goal: 'stopped', signal: caller.signal });
+    }
+    for (const one of takings) yield* take(admitted, one);
+    for await (const event of deploy(
+      takings.length === 0 ? admitted : { ...admitted, checked: undefined },
+    )) {
+      if (event.kind === 'done') yield* remarks(admitted, before);
+      yield event;
+    }
+  } catch (error) {
+    if (!caller.signal.aborted) yield* remarks(admitted, before);
+    throw error;
+  } finally {
+    // The deployment has failed or was given up, and has left the former version stopped.
+    const isLeft = ({ task }: Taking): boolean =>
+      context.queries.get('task', task.id)?.desired === 'stopped';
+    if (running.some(isLeft)) await control.start({ ...scope, isAlone: true });
+  }
+}
+
+/** Workers and migrations come last, so that a volume gets the files of the server. */
+function keepingTasks({ context, deployment }: Admitted): TaskObject[] {
+  const tasks = lastingTasks(context, deployment.project.name);
+  return startedServices(deployment)
+    .filter(([, one]) => keepsData(one, deployment.configFiles))
+    .sort(
+      ([, a], [, b]) =>
+        Number(settingsOwnerOf(a) !== undefined) - Number(settingsOwnerOf(b) !== undefined),
+    )
+    .flatMap(([name]) => tasks.filter((one) => one.serviceName === name));
+}
+
+/** Errors: DAEMON_BAD_REQUEST for a node that is too old; those of a node that doesn't answer. */
+async function takingsOf(admitted: Admitted): Promise<Taking[]> {
+  const { context, caller, deployment } = admitted;
+  const takings: Taking[] = [];
+  for (const task of deployment.options.noRecreate ? [] : keepingTasks(admitted)) {
+    const service = context.queries.get('service', task.serviceId);
+    const present = service?.specHash === task.specHash ? (service.spec.volumes ?? []) : [];
+    const keys = new Map(
+      (deployment.project.services[task.serviceName]?.volumes ?? []).flatMap(
+        ({ type, source, target = '' }) =>
+          type === 'volume' && source && !present.some((one) => one.target === target)
+            ? [[writtenPathOf(target), source] as const]
+            : [],
+      ),
+    );
+    const node = context.queries.get('node', task.nodeId ?? '');
+    if (keys.size === 0 || node?.status !== 'ready') continue;
+    const gap = nodeGap(node, 'ownData');
+    if (gap !== null && service?.specHash !== task.specHash) continue;
+    if (gap !== null) throw badRequest(gap.message, gap.hint);
+    const body = { containers: { [task.containerId]: [...keys.keys()] } };
+    for (const data of await context.node(node.id).call(findOwnData, { body }, caller.signal)) {
+      const key = keys.get(data.path);
+      if (key !== undefined) takings.push({ task, data, key });
+    }
+  }
+  return takings;
+}
+
+function writtenPathOf(target: string): string {
+  const file = target.slice(0, -linkedSuffix.length);
+  return target.endsWith(linkedSuffix) && isDatabaseName(file) ? file : target;
+}
+
+/** A volume that exists stays as it is, and the files are kept beside it. */
+async function* take(
+  { context, caller, deployment: { project } }: Admitted,
+  { task, data, key }: Taking,
+): Events {
+  const {
+    name = `${project.name}_${key}`,
+    labels: own,
+    driver_opts: options,
+    external,
+  } = project.volumes?.[key] ?? {};
+  const isPlain = options === undefined && external !== true && !name.includes('{{');
+  const isNew = isPlain && !context.queries.all('volume').some((one) => one.name === name);
+  const labels = { ...own, ...volumeLabelsOf(project.name, key) };
+  const node = context.node(task.nodeId);
+  const body = { containerId: task.containerId, path: data.path, name, key, ...(isNew && { labels }) };
+  await node.call(saveOwnData, { body }, caller.signal);
+  if (!isNew) return;
+  await context.resources.createVolume({
+    name,
+    labels,
+    nodeId: node.id,
+    owner: { projectName: project.name, key },
+  });
+  yield {
+    kind: 'progress',
+    id: `Volume ${name}`,
+    status: 'done',
+    text: 'Filled',
+    details: `from ${data.path} of ${task.containerName}`,
+  };
+}
+
+async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events {
+  const {
+    context,
+    deployment: { project },
+  } = admitted;
+  const { queries, store, clock } = context;
+  const isUpload = queries.record(runRecords, project.name)?.value[0]?.upload !== undefined;
+  const adviceFor = (one: OwnData): string =>
+    ownDataAdvice(one, { service: project.services[one.serviceName], isUpload });
+  const warning = (message: string): ChangeEvent => ({
+    kind: 'warning',
+    code: 'CLUSTER_DATA_OUTSIDE_VOLUME',
+    message,
+  });
+  if (before.length > 0) {
+    const areSaved = (): boolean =>
+      before.every((one) => queries.taskOfContainer(one.containerId)?.desired !== 'removed');
+    await waitUntil(areSaved, store.onCommit.bind(store), { clock, msMax: removalMsMax });
+    await recordSavedData(context);
+  }
+  const names = new Set(queries.all('volume').map((one) => one.name));
+  for (const one of before.filter(({ keptAs }) => names.has(keptAs))) {
+    const isMounted = project.services[one.serviceName]?.volumes?.some(
+      ({ target = '' }) => writtenPathOf(target) === one.path,
+    );
+    yield warning(
+      `the new container lacks the files that ${one.containerName} had written to ${one.path}. They are in a kept volume. ` +
+        `${isMounted === true ? '' : `The path has no volume yet; ${adviceFor(one)}. `}${keptAdvice(one.keptAs)}`,
+    );
+  }
+  for (const one of await ownDataOf(context, keepingTasks(admitted)))
+    yield warning(`the next deployment starts without ${ownDataText(one)}; ${adviceFor(one)}`);
+}

@@ -1,0 +1,78 @@
+import { copyLabels, isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
+import { ownDataAdvice, ownDataLabels, ownDataText } from '../../model/data/own-data.ts';
+import { publicDatabase } from '../../model/data/public-database.ts';
+import { runRecords } from '../../model/git.ts';
+import { recordOf, recordsOf } from '../state/records.ts';
+import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
+import type { Facts, Finding } from './finding.ts';
+
+/** Data that a container with a generated compose file has written outside of its volumes. */
+export function* dataOutsideVolumes({ view, reports }: Facts): Iterable<Finding> {
+  for (const one of [...reports.values()].flatMap(({ ownData = [] }) => ownData)) {
+    const { projectName, serviceName, path } = one;
+    const service = servicesOfProject(view, projectName).find(({ name }) => name === serviceName);
+    // A report can be a few seconds older than the deployment that has added the volume.
+    if (
+      service === undefined ||
+      !tasksOfService(view, service.id).some(
+        (task) => task.containerId === one.containerId && task.desired !== 'removed',
+      )
+    )
+      continue;
+    const isUpload = recordOf(view, runRecords, projectName)?.value[0]?.upload !== undefined;
+    yield {
+      kind: 'data-outside-volume',
+      key: `data-outside-volume:${path}`,
+      severity: 'warning',
+      title: 'Data outside a volume',
+      subject: { type: 'application', name: projectName },
+      projectName,
+      cause: `${serviceName} has written data to ${path}, which no backup has, and which its next container will lack`,
+      detail: ownDataText(one),
+      fix: ownDataAdvice(one, { service: service.spec, isUpload }),
+    };
+  }
+}
+
+/** Such data that a deployment has saved, and that the application now runs without. The newest of each place counts. */
+export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
+  const saved = allOf(view, 'volume').filter(
+    (one) => ownDataLabels.path in one.labels && isOldCopy(one) && one.desired === 'present',
+  );
+  for (const { name, labels, ownerName: projectName, createdMs } of saved.sort(
+    (a, b) => a.createdMs - b.createdMs,
+  )) {
+    if (projectName == null || servicesOfProject(view, projectName).length === 0) continue;
+    const path = labels[ownDataLabels.path];
+    const hasVolume = allOf(view, 'volume').some((one) => one.name === labels[copyLabels.of]);
+    yield {
+      kind: 'data-outside-volume',
+      key: `data-left:${path}`,
+      severity: 'warning',
+      title: 'Data left behind',
+      subject: { type: 'application', name: projectName },
+      projectName,
+      sinceMs: createdMs,
+      cause: `it runs without the files that a former container has written to ${path}`,
+      fix: `${hasVolume ? '' : 'First give that path a volume, with flotilla volume add or the option --volume. '}${keptAdvice(name)}`,
+    };
+  }
+}
+
+/** Databases that a push or `deploy` has published on all addresses. */
+export function* publicDatabases({ view }: Facts): Iterable<Finding> {
+  for (const { key: projectName } of recordsOf(view, runRecords))
+    for (const { name, spec, desired } of servicesOfProject(view, projectName)) {
+      const found = desired === 'removed' ? null : publicDatabase(projectName, [name, spec]);
+      if (found !== null)
+        yield {
+          ...found,
+          kind: 'database-public',
+          key: `database-public:${name}`,
+          severity: 'warning',
+          title: 'Public database',
+          subject: { type: 'application', name: projectName },
+          projectName,
+        };
+    }
+}

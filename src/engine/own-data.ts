@@ -1,0 +1,180 @@
+import { join } from 'node:path';
+import { isWithin } from '../base/absolute-path.ts';
+import { AppError } from '../base/app-error.ts';
+import { sha256Hex } from '../base/sha256.ts';
+import { type ContainerInfo, isUp } from '../model/container.ts';
+import { copyLabels, keptName } from '../model/data/data-hold.ts';
+import { headBytes } from '../model/data/database-files.ts';
+import { type DataPlace, dataPlaces, parentOf } from '../model/data/find-own-data.ts';
+import { type OwnData, ownDataLabels } from '../model/data/own-data.ts';
+import { containerKeepsData, volumeKeyOf } from '../model/generated-keys.ts';
+import { closeRootfs, openRootfs } from '../os/rootfs.ts';
+import { openLiveTree } from './build/live-tree.ts';
+import { toLatin1, type Tree } from './build/tree.ts';
+import type { Engine, OwnDataWanted } from './engine.ts';
+import { copyUp } from './volume/copy-up.ts';
+
+/** A report looks no further. Saving looks at all files. */
+const changesMax = 50_000;
+const placesMax = 20;
+/** A directory with more files than this has no database that only its first bytes reveal. */
+const headsInDirMax = 50;
+
+/** The databases and uploads that a container has written outside of its mounts. */
+export async function findOwnData(
+  engine: Engine,
+  id: string,
+  named: readonly string[],
+): Promise<OwnData[]> {
+  const container = engine.containers.get(id);
+  if (container?.startedMs == null) return [];
+  const places = await placesOf(engine, id, { named, limit: named.length > 0 ? Infinity : changesMax });
+  return places.slice(0, placesMax).map((one) => described(container, one));
+}
+
+/** Copies such data of a stopped container into volumes. What has been saved since its last run is skipped. */
+export async function saveOwnData(
+  engine: Engine,
+  id: string,
+  wanted: OwnDataWanted | null,
+): Promise<void> {
+  const container = engine.containers.get(id);
+  if (container?.startedMs == null) return;
+  const run = `${id} ${container.startedMs}`;
+  const saved = (await engine.volumes.list()).flatMap(({ labels }) =>
+    labels[ownDataLabels.run] === run ? (labels[ownDataLabels.path] ?? []) : [],
+  );
+  const named = wanted === null ? saved : [wanted.path];
+  for (const place of await placesOf(engine, id, { named, limit: Infinity })) {
+    const { path, form, files } = place;
+    if (wanted === null ? saved.includes(path) : wanted.path !== path) continue;
+    const { keptAs, projectName, serviceName } = described(container, place);
+    const key = wanted?.key ?? volumeKeyOf(serviceName, path);
+    const ofKept = {
+      [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
+      [copyLabels.owner]: `${projectName}/${key}`,
+    };
+    const isNew = wanted?.labels !== undefined && (await engine.volumes.get(wanted.name)) === null;
+    const incoming = { name: isNew ? wanted.name : keptAs, id };
+    const target = form === 'file' ? parentOf(path) : path;
+    const only = form === 'directory' ? undefined : files.map((one) => `./${one.slice(target.length)}`);
+    const transfers = await engine.volumes.transfers();
+    try {
+      const fill = (dir: string): Promise<void> =>
+        engine.containers.withRoot(id, async (mounted) => {
+          // A running container could redirect the copy with links, and would write on after it.
+          if (isUp(engine.containers.get(id) ?? container))
+            throw new AppError({
+              code: 'ENGINE_CONTAINER_RUNNING',
+              message: `${container.name} is running, so ${path} can't be copied`,
+              hint: 'try again',
+            });
+          const root = openRootfs(mounted);
+          await copyUp({ root, target }, { dir, to: join(dir, '_data'), only }).finally(() =>
+            closeRootfs(root),
+          );
+        });
+      await transfers.receiveBy(incoming, fill, new AbortController().signal);
+      await transfers.makeVolume(incoming, {
+        ...(isNew ? wanted.labels : ofKept),
+        [ownDataLabels.path]: path,
+        [ownDataLabels.run]: run,
+      });
+    } finally {
+      await transfers.discard(incoming);
+    }
+  }
+}
+
+function described(
+  { id, name, labels, startedMs }: ContainerInfo,
+  { path, form, files }: DataPlace,
+): OwnData {
+  const {
+    'com.docker.compose.project': projectName = '',
+    'com.docker.compose.service': serviceName = '',
+  } = labels;
+  const volume = `${projectName}_${volumeKeyOf(serviceName, path)}`;
+  return {
+    containerId: id,
+    containerName: name,
+    projectName,
+    serviceName,
+    path,
+    form,
+    example: files[0] ?? path,
+    isKept: containerKeepsData(labels),
+    keptAs: keptName(volume, {
+      verb: 'written',
+      nowMs: startedMs ?? 0,
+      id: sha256Hex(`${id} ${startedMs} ${path}`),
+    }),
+  };
+}
+
+async function placesOf(
+  engine: Engine,
+  id: string,
+  { named, limit }: { readonly named: readonly string[]; readonly limit: number },
+): Promise<DataPlace[]> {
+  const targets = [...engine.containers.mounts(id), ...(engine.containers.spec(id)?.files ?? [])].map(
+    (one) => one.target,
+  );
+  const { upper, lower } = engine.paths(id).rootfs;
+  const trees: Tree[] = [];
+  const open = (dir: string): Tree => {
+    const tree = openLiveTree(dir);
+    trees.push(tree);
+    return tree;
+  };
+  try {
+    const own = open(upper);
+    const [heads, counts, added] = [
+      new Map<string, string>(),
+      new Map<string, number>(),
+      new Set<string>(),
+    ];
+    for await (const { kind, path } of engine.fileChanges(id)) {
+      const node = own.node(toLatin1(path.slice(1)));
+      if (node?.kind === 'dir' && kind === 'added') added.add(path);
+      if (
+        node?.kind !== 'file' ||
+        targets.some((one) => isWithin(one, path.replace(/-(?:wal|shm|journal)$/, '')))
+      )
+        continue;
+      const count = (counts.get(parentOf(path)) ?? 0) + 1;
+      counts.set(parentOf(path), count);
+      heads.set(path, count > headsInDirMax ? '' : headOf(own, node.path));
+      if (heads.size >= limit) break;
+    }
+    const layers = lower.map(open);
+    const listed = new Map<string, string[]>();
+    const namesInImage = (dir: string): string[] | null => {
+      if (added.has(dir)) return null;
+      const path = toLatin1(dir.slice(1));
+      const names =
+        listed.get(dir) ??
+        layers.flatMap((one) => (one.node(path)?.kind === 'dir' ? one.names(path) : []));
+      listed.set(dir, names);
+      return names;
+    };
+    return dataPlaces({
+      files: [...heads.keys()],
+      headOf: (file) => heads.get(file) ?? '',
+      namesInImage,
+      named,
+    });
+  } finally {
+    for (const tree of trees) tree.close();
+  }
+}
+
+function headOf(tree: Tree, path: string): string {
+  try {
+    const [first = []] = tree.content(path);
+    return String.fromCharCode(...first.slice(0, headBytes));
+  } catch {
+    // The container has just removed or replaced the file.
+    return '';
+  }
+}

@@ -1,0 +1,125 @@
+import { wantedDatabases } from '../model/app-options.ts';
+import { isDatabaseName, keepDataKey, linkedSuffix, volumeKeyOf } from '../model/generated-keys.ts';
+import { withAdditions } from '../spec/print/add-to-file.ts';
+import { commandOf } from './command.ts';
+import { databaseFiles } from './databases.ts';
+import { type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import { volumePath } from './steps.ts';
+import { fill, keyOf, listOf } from './template.ts';
+
+/** `processes`: the commands of the services beside web. The others wait for the one that is called `migrate`. */
+type Parts = { readonly context: string; readonly processes: ReadonlyMap<string, string> };
+
+export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions): string {
+  const { processes } = parts;
+  const { isFormer = false, startCommand } = options;
+  const { port, check, dockerfile, generates = [] } = recipe;
+  const mounts = mountsOf(recipe, options);
+  const command = (line: string): string =>
+    escaped(commandOf(line, dockerfile === null ? 'sh' : 'bash'));
+  const shared = (name: string): string =>
+    lines(
+      sharedKeys(recipe, options),
+      recipe.startsByEntrypoint === true &&
+        (name !== 'web' || startCommand !== undefined) &&
+        'entrypoint: []',
+      mounts.size > 0 && `volumes: ${listOf([...mounts].map((one) => one.join(':')))}`,
+      name !== 'migrate' &&
+        processes.has('migrate') &&
+        'depends_on:\n  migrate: {condition: service_completed_successfully}',
+    );
+  const others = [...processes].map(([name, line]) =>
+    fill('process.yaml', {
+      name: keyOf(name),
+      command: command(line),
+      restart: name === 'migrate' ? '"no"' : 'unless-stopped',
+      shared: shared(name),
+    }),
+  );
+  const base = fill('compose.yaml', {
+    build: lines(
+      buildKey(recipe, parts, options),
+      dockerfile === null && startCommand !== undefined && `command: ${command(startCommand)}`,
+    ),
+    expose: port === null ? '' : `expose: ["${port}"]`,
+    shared: shared('web'),
+    generate:
+      generates.length === 0
+        ? ''
+        : `# A push generates this variable, and stores it as a secret. On your own machine, it is in .env.\nx-generate: [${generates.join(', ')}]`,
+    others: others.join(''),
+    volumes: lines(mounts.size > 0 && 'volumes:', ...[...mounts.keys()].map((key) => `  ${key}: {}`)),
+  });
+  const clients = ['web', ...processes.keys()];
+  const databases = wantedDatabases(options);
+  const hasLibpq = databases.some(({ kind, variable }) => kind === 'postgres' && variable === undefined);
+  const compose = withAdditions(base, [
+    ...(check === null
+      ? []
+      : [
+          fill('healthcheck.yaml', {
+            test: listOf(['CMD', ...check]),
+            interval: isFormer ? '30s' : '10s',
+          }),
+        ]),
+    ...(isFormer ? [] : [fill('care.yaml')]),
+    ...databases.flatMap((one) => databaseFiles(one, clients)),
+    ...(hasLibpq ? clients.map((one) => fill('libpq.yaml', { service: keyOf(one) })) : []),
+  ]);
+  if (compose !== null) return compose;
+  throw unknownProject(
+    '--with names a variable that has another purpose already',
+    'choose another name',
+  );
+}
+
+function buildKey(
+  { dockerfile, builtIn }: Recipe,
+  { context, processes }: Parts,
+  options: RecipeOptions,
+): string {
+  return lines(
+    processes.size > 0 ? 'build: &build' : 'build:',
+    `  context: ${context === '.' ? '.' : JSON.stringify(`./${context}`)}`,
+    options.isFormer !== true &&
+      `  x-variables: ${builtIn === true ? 'true' : escaped(listOf(builtIn))}`,
+    options.isOneFile === true &&
+      dockerfile !== null &&
+      `  dockerfile_inline: |\n${escaped(dockerfile)
+        .trimEnd()
+        .replace(/^(?=.)/gm, '    ')}`,
+  );
+}
+
+function sharedKeys(recipe: Recipe, { dir = '.', isFormer, port: given }: RecipeOptions): string {
+  const { workDir, dockerfile, port, generates = [] } = recipe;
+  const files = [...(dir === '.' ? [] : [JSON.stringify(`${dir}/.env`)]), '.env'];
+  const variables = lines(
+    workDir !== null && (dockerfile !== null || given !== undefined) && `  PORT: "${port}"`,
+    ...generates.map((name) => `  ${name}: \${${name}:?}`),
+  );
+  const readsVariables = workDir !== null || (recipe.builtIn === true && isFormer !== true);
+  return lines(
+    readsVariables && `env_file: [${files.map((one) => `{path: ${one}, required: false}`).join(', ')}]`,
+    variables !== '' && `environment:\n${variables}`,
+    recipe.needsInit && 'init: true',
+    isFormer !== true && `${keepDataKey}: true`,
+  );
+}
+
+/** The key of each volume → its target. */
+function mountsOf({ volumes = [], workDir }: Recipe, options: RecipeOptions): Map<string, string> {
+  const paths = [...volumes, ...(options.volumes ?? [])].map((one) => volumePath(one, workDir ?? '/'));
+  return new Map(
+    paths.map((one) => [volumeKeyOf('web', one), isDatabaseName(one) ? one + linkedSuffix : one]),
+  );
+}
+
+function lines(...all: readonly (string | false)[]): string {
+  return all.filter(Boolean).join('\n');
+}
+
+/** Compose would take a `$` for one of its own variables. */
+function escaped(text: string): string {
+  return text.replaceAll('$', () => '$$');
+}

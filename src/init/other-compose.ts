@@ -1,0 +1,59 @@
+import { isAppError } from '../base/app-error.ts';
+import { textIn } from '../base/record.ts';
+import { databaseFamilyOf } from '../model/data/database-files.ts';
+import { writtenServices } from '../spec/print/add-to-file.ts';
+import { generate } from './generate.ts';
+import { type Folder, pathsIn } from './recipe.ts';
+
+export type UnrelatedFile = {
+  readonly message: string;
+  /** It only has databases and their tools, so it is meant for a laptop. */
+  readonly isForLaptop: boolean;
+  /** The flag that adds the same databases, after a space; '' for none. */
+  readonly flags: string;
+};
+
+const tools =
+  /admin|mail|minio|localstack|memcached|mongo-express|commander|insight|kafka|zookeeper|meilisearch/;
+const kinds: Readonly<Record<string, string>> = {
+  postgres: 'postgres',
+  mysql: 'mariadb',
+  redis: 'redis',
+};
+
+/** Describes a compose file that doesn't build the project of its repository; null if it does, or if there is none. */
+export function unrelatedFile(top: Folder, path: string, dir?: string): UnrelatedFile | null {
+  const services = writtenServices(top.text(path) ?? '');
+  const usesSources = (service: (typeof services)[number]): boolean =>
+    !('image' in service) ||
+    'build' in service ||
+    /"\.\.?\/?[:"]/.test(JSON.stringify(service['volumes'] ?? ''));
+  if (services.length === 0 || services.some(usesSources)) return null;
+  const images = services.map((one) => textIn(one, 'image'));
+  const isForLaptop = images.every((one) => databaseFamilyOf(one) !== null || tools.test(one));
+  const title = projectTitle(top, { dir, isForLaptop });
+  if (title === null) return null;
+  const databases = new Set(images.flatMap((one) => kinds[databaseFamilyOf(one) ?? ''] ?? []));
+  if (databases.has('postgres')) databases.delete('mariadb');
+  return {
+    message: `${path} only runs ${[...new Set(images)].slice(0, 5).join(', ')}, and does not build this project (${title})`,
+    isForLaptop: isForLaptop && images.some((one) => databaseFamilyOf(one) !== null),
+    flags: databases.size === 0 ? '' : ` --with ${[...databases].join(',')}`,
+  };
+}
+
+function projectTitle(
+  top: Folder,
+  { dir, isForLaptop }: { readonly dir: string | undefined; readonly isForLaptop: boolean },
+): string | null {
+  try {
+    const { title, dockerfile } = generate(top, { dir, suggest: String });
+    // Plain pages need no build.
+    return dockerfile?.startsWith('FROM nginx') === true ? null : title;
+  } catch (error) {
+    if (!isAppError(error)) throw error;
+    const list =
+      /(?:^|\/)(?:package\.json|requirements\.txt|pyproject\.toml|go\.mod|Gemfile|composer\.json|Cargo\.toml|pom\.xml)$/;
+    return (isForLaptop ? pathsIn(top).find((one) => list.test(one)) : null) ?? null;
+  }
+}

@@ -1,0 +1,45 @@
+import { cleanPath } from '../base/clean-path.ts';
+import { shellWord } from '../base/shell-word.ts';
+import { isDatabaseName, linkedSuffix } from '../model/generated-keys.ts';
+import type { GenerateOptions } from './recipe.ts';
+import { listOf } from './template.ts';
+
+// The instructions that the Dockerfiles of all languages share.
+
+/** The flags of a COPY of the sources. `init` writes a .dockerignore instead, which older builders understand. */
+export function excludeFlags({ isOneFile, isFormer }: GenerateOptions): string {
+  return isOneFile === true && isFormer !== true
+    ? '--exclude=**/.env --exclude=**/.env*.local --exclude=**/node_modules '
+    : '';
+}
+
+/** Begins a RUN whose command gets the variables of the application. They are in no layer. */
+export const withVariables: string =
+  '--mount=type=secret,id=variables \\\n    if [ -f /run/secrets/variables ]; then . /run/secrets/variables; fi; \\\n   ';
+
+export function buildStep(line: string | undefined): string {
+  if (line === undefined) return '';
+  return [
+    '# Flotilla sets this argument, so that the next step runs again when a variable has changed.',
+    'ARG VARIABLES_DIGEST',
+    `RUN ${withVariables} ${/^[\w ./:@&=-]+$/.test(line) ? line : `bash -c ${shellWord(line)}`}`,
+  ].join('\n');
+}
+
+/** A path of `--volume` in the container. */
+export function volumePath(given: string, workDir: string): string {
+  return cleanPath(given.startsWith('/') ? given : `${workDir}/${given}`);
+}
+
+/** Creates the directories of volumes, which get their owner. SQLite follows a link, also for its journal. */
+export function volumeSteps({ volumes = [] }: GenerateOptions, workDir: string): string {
+  const steps = volumes.map((given) => {
+    const path = volumePath(given, workDir);
+    if (!isDatabaseName(path))
+      return `RUN ${listOf(['install', '-d', '-o', '1000', '-g', '1000', path])}`;
+    const [file, dir] = [path, path + linkedSuffix].map(shellWord);
+    const moved = shellWord(path + linkedSuffix + path.slice(path.lastIndexOf('/')));
+    return `RUN install -d -o 1000 -g 1000 ${dir} && if [ -f ${file} ]; then mv ${file} ${dir}; fi && ln -s ${moved} ${file}`;
+  });
+  return steps.join('\n');
+}

@@ -1,0 +1,6 @@
+services:
+  {{service}}:
+    environment:
+      {{variable}}: {{url}}
+    depends_on:
+      {{server}}: {condition: service_healthy}

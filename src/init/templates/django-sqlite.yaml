@@ -1,5 +1,0 @@
-services:
-  web:
-    volumes: ["web-data:/data"]
-volumes:
-  web-data: {}

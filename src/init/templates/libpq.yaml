@@ -1,0 +1,7 @@
+services:
+  {{service}}:
+    environment:
+      PGHOST: db
+      PGUSER: app
+      PGDATABASE: app
+      PGPASSWORD: ${DB_PASSWORD:?}

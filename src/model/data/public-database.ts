@@ -1,0 +1,22 @@
+import type { Service } from '../project.ts';
+import { isDatabaseImage } from './database-files.ts';
+
+/** Describes a database that is published on all addresses; null if it is not, or if `x-public` accepts that. */
+export function publicDatabase(
+  projectName: string,
+  [name, service]: readonly [string, Service],
+): { readonly cause: string; readonly fix: string } | null {
+  const open = (service.ports ?? []).filter(({ host_ip: ip = '' }) =>
+    ['', '0.0.0.0', '::'].includes(ip),
+  );
+  if (open[0] === undefined || service['x-public'] === true || !isDatabaseImage(service.image ?? ''))
+    return null;
+  const { target, published = '' } = open[0];
+  return {
+    cause: `the database ${name} publishes port ${published || target} on all addresses, so other machines can connect to it`,
+    fix:
+      `remove \`ports\` from ${name}, which the other services don't need, or write "127.0.0.1:${published}:${target}". ` +
+      `In the override file (flotilla override set ${projectName} FILE), \`ports: !reset []\` closes it. ` +
+      'To accept it, give the service `x-public: true`',
+  };
+}

@@ -1,0 +1,83 @@
+import { isReservedName } from './confine/names.ts';
+import type { Build, Project, Service } from './project.ts';
+
+// The keys that generated compose files have. docs/init.md describes them, because `init` hands these files to the user.
+
+/** The name of the file that a run generates. It is on no disk. */
+export const generatedName = 'compose.generated.yaml';
+
+export const keepDataKey = 'x-keep-data';
+export const keepDataLabel = 'io.flotilla.keep-data';
+
+/** Whether Flotilla looks after what a service writes outside its volumes. The files of 0.5.0 lack the key. */
+export function keepsData(service: Partial<Service>, configFiles: readonly string[]): boolean {
+  return (service[keepDataKey] ?? configFiles[0]?.endsWith(`/${generatedName}`)) === true;
+}
+
+/** The same for a container, by its labels. The data of tests and previews is meant to go. */
+export function containerKeepsData(labels: Readonly<Record<string, string>>): boolean {
+  if (
+    labels['com.docker.compose.oneoff'] !== 'False' ||
+    isReservedName(labels['com.docker.compose.project'] ?? '')
+  )
+    return false;
+  const own = labels[keepDataLabel];
+  if (own !== undefined) return own === 'true';
+  return keepsData({}, labels['com.docker.compose.project.config_files']?.split(',') ?? []);
+}
+
+/** The variables whose values a build may put into its image. null: the build gets no variables. */
+export function builtInVariables(build: Build | undefined): 'all' | readonly string[] | null {
+  const given = build?.['x-variables'];
+  if (Array.isArray(given)) return given.map(String);
+  return given === true ? 'all' : null;
+}
+
+/** The service whose settings a worker or a migration shares. */
+export function settingsOwnerOf(service: Service | undefined): string | undefined {
+  const name = service?.['x-settings-of'];
+  return typeof name === 'string' ? name : undefined;
+}
+
+/** Gives each service with `x-settings-of` the variables, volumes and dependencies that only the other service has. */
+export function withSharedSettings(project: Project): Project {
+  const all = Object.entries(project.services);
+  if (all.every(([, one]) => settingsOwnerOf(one) === undefined)) return project;
+  const shared = all.map(([name, own]): [string, Service] => {
+    const owner = project.services[settingsOwnerOf(own) ?? ''];
+    if (owner === undefined) return [name, own];
+    // A dependency that waits for others may be waiting for this service.
+    const needed = Object.entries(owner.depends_on ?? {}).filter(([key]) => {
+      const other = project.services[key];
+      return settingsOwnerOf(other) === undefined && other?.depends_on === undefined;
+    });
+    const volumes = (owner.volumes ?? []).filter(
+      ({ target }) => !own.volumes?.some((one) => one.target === target),
+    );
+    return [
+      name,
+      {
+        ...own,
+        environment: { ...owner.environment, ...own.environment },
+        ...(needed.length > 0 && { depends_on: { ...Object.fromEntries(needed), ...own.depends_on } }),
+        ...(volumes.length > 0 && { volumes: [...(own.volumes ?? []), ...volumes] }),
+      },
+    ];
+  });
+  return { ...project, services: Object.fromEntries(shared) };
+}
+
+/** A database beside the code becomes a link into a volume, which is mounted at its path with this ending. */
+export const linkedSuffix = '.volume';
+
+export function isDatabaseName(path: string): boolean {
+  return /[^/]\.(?:db3?|sqlite3?|duckdb)$/.test(path);
+}
+
+/** The key of the volume for a path in the containers of a service: `web-data` for /data. */
+export function volumeKeyOf(service: string, path: string): string {
+  const spelled = path
+    .replaceAll('/', '-')
+    .replace(/[^\w.-]/gu, (one) => `_${one.codePointAt(0)?.toString(16)}`);
+  return `${service}${spelled}`;
+}

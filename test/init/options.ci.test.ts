@@ -1,0 +1,230 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { buildVariablesOf } from '../../src/deploy/build/build-variables.ts';
+import { withComposeFile } from '../../src/deploy/commit/commit-files.ts';
+import { lastOf } from '../../src/deploy/events.ts';
+import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
+import { isForDevelopment } from '../../src/init/command.ts';
+import { databaseFiles } from '../../src/init/databases.ts';
+import { appOptionsProblem, mergedAppOptions } from '../../src/model/app-options.ts';
+import { withAdditions } from '../../src/spec/print/add-to-file.ts';
+import { fc } from '../property.ts';
+
+/** Chooses and loads the files as a run does. `former`: the generated file that the application runs from. */
+async function run(
+  files: Record<string, string | object>,
+  { former = '', override = '', variables = {}, ...options } = {},
+) {
+  const cwd = mkdtempSync(join(tmpdir(), 'run-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), typeof text === 'string' ? text : JSON.stringify(text));
+  }
+  const path = `${cwd}/compose.generated.yaml`;
+  const revision = former
+    ? { source: { workingDir: cwd, configFiles: [path], files: { [path]: btoa(former) } } }
+    : null;
+  const steps = withComposeFile(
+    { cwd, env: {}, projectName: 'shop', variables, override },
+    { owner: 'shop', options, client: { call: async () => ({ revision }) } },
+  );
+  let [step, warnings] = [await steps.next(), ''];
+  for (; !step.done; step = await steps.next())
+    if (step.value.kind === 'warning') warnings += `${step.value.message}\n`;
+  const { services } = (await lastOf(loadGenerating(step.value, { services: [] }, { client: null })))
+    .deployment.project;
+  return { services, warnings, cwd };
+}
+
+const server = { 'package.json': { scripts: { start: 'node a.js' } } };
+const Procfile = 'release: node up.js\nmailer: node mail.js --at $HOUR';
+const laptop = { 'compose.yaml': 'services: {pg: {image: postgres, ports: ["5432:5432"]}}' };
+
+test('a release and a worker get the tools, and the database of the override file', async () => {
+  const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
+  const { web, migrate, mailer } = (await run({ ...server, Procfile }, { override })).services;
+  expect([migrate.command, mailer.command]).toEqual([
+    ['node', 'up.js'],
+    ['bash', '-c', 'node mail.js --at $HOUR'],
+  ]);
+  expect(migrate.build.dockerfile_inline).not.toContain('prune');
+  expect(migrate.environment.DATABASE_URL).toContain('@db:');
+  expect([web, migrate, mailer].map((one) => Object.keys(one.depends_on).sort().join())).toEqual([
+    'db,migrate',
+    'db',
+    'db,migrate',
+  ]);
+  expect(web.deploy.restart_policy.condition).toBe('any');
+});
+
+test('the options reach a member of a workspace', async () => {
+  const files = { 'package.json': { workspaces: ['apps/*'] }, 'apps/api/package.json': {} };
+  const options = {
+    dir: 'apps/api',
+    port: 81,
+    startCommand: 'node b.js',
+    buildCommand: 'tsc',
+    volumes: ['up', 'a.db'],
+  };
+  const { services, cwd } = await run(files, options);
+  expect(services.web).toMatchObject({
+    build: {
+      context: cwd,
+      dockerfile_inline: expect.stringMatching(/ tsc\n[^]*CMD \["node", "b.js"\]/),
+    },
+    expose: ['81'],
+    volumes: [{ target: '/app/apps/api/up' }, { target: '/app/apps/api/a.db.volume' }],
+  });
+});
+
+test.for([
+  ['a Dockerfile', { Dockerfile: 'FROM a' }],
+  [
+    'a compose file',
+    { 'compose.yaml': 'services: {web: {build: ., networks: [back]}}\nnetworks: {back: {}}' },
+  ],
+  ["a laptop's compose file", { ...server, ...laptop }],
+] as const)('--with and --volume work with %s', async ([, files]) => {
+  const { web, db } = (await run(files, { databases: ['postgres:PG_URL'], volumes: ['/files'] }))
+    .services;
+  expect([web.environment.PG_URL, web.volumes[0].target]).toEqual([
+    expect.stringContaining('@db:'),
+    '/files',
+  ]);
+  expect([Object.keys(db.networks), db.ports]).toEqual([Object.keys(web.networks), undefined]);
+});
+
+test("a laptop's database is not taken for the application", async () => {
+  await expect(run({ ...server, ...laptop })).rejects.toMatchObject({
+    hint: expect.stringContaining('git update shop --dir . --with postgres'),
+  });
+  expect(Object.keys((await run(laptop)).services)).toEqual(['pg']);
+});
+
+test.for([
+  [{ 'drizzle.config.ts': '' }, "--migrate-command 'drizzle-kit migrate'", { migrateCommand: 'none' }],
+  [
+    { 'a.js': "session({ secret: process.env.KEY || 'cat' })" },
+    'a.js:1 has a secret key',
+    { variables: { KEY: { value: 'x' } } },
+  ],
+  [
+    { 'c.py': "\nSECRET_KEY = os.getenv('KEY', 'dev')" },
+    'c.py:2 has a secret key',
+    { variables: { KEY: { value: 'x' } } },
+  ],
+  [
+    { '.env': 'NODE_ENV=development' },
+    "NODE_ENV from the repository's .env",
+    { variables: { NODE_ENV: { value: 'x' } } },
+  ],
+  [{ 'client/package.json': {} }, 'client/ is neither built', { buildCommand: 'make' }],
+  [
+    { 'package.json': { scripts: { start: 'nodemon a' } }, 'a.js': 'a.listen(1)' },
+    '`node a.js` runs instead',
+    { startCommand: 'node a' },
+  ],
+] as const)(
+  '%j gets the warning "%s", which an option or a variable ends',
+  async ([files, text, cure]) => {
+    expect((await run({ ...server, ...files })).warnings).toContain(text);
+    expect((await run({ ...server, ...files }, cure)).warnings).toBe('');
+  },
+);
+
+describe('an application that 0.5.0 has generated', () => {
+  const former = 'services: {web: {build: {context: ., dockerfile_inline: "FROM node:24"}}}';
+
+  test('only gains warnings, until --dir generates it anew', async () => {
+    const { services, warnings } = await run({ ...server, Procfile }, { former });
+    expect([Object.keys(services), services.web.deploy, services.web.build['x-variables']]).toEqual([
+      ['web'],
+      undefined,
+      undefined,
+    ]);
+    expect(warnings).toContain("the Procfile's mailer does not run");
+    expect((await run({ ...server, Procfile }, { former, dir: '.' })).services).toHaveProperty('mailer');
+  });
+
+  test('keeps its file if the project is now refused', async () => {
+    const { services, warnings } = await run(
+      { 'package.json': { scripts: { start: 'tsx watch a.ts' } } },
+      { former },
+    );
+    expect([services.web.build.dockerfile_inline, warnings]).toEqual([
+      'FROM node:24',
+      expect.stringContaining('for development'),
+    ]);
+  });
+});
+
+test('servers for development are told from others', () => {
+  const yes = [
+    'nx serve',
+    'expo start',
+    'node --watch a',
+    'next dev -p 1',
+    'vite --host',
+    'python manage.py runserver',
+    'flask run',
+  ];
+  const no = [
+    'next start',
+    'node dev.js',
+    'vite build && node a',
+    'node a --env dev',
+    'gunicorn a:app',
+    'node a --server 1',
+  ];
+  expect([...yes, ...no].filter(isForDevelopment)).toEqual(yes);
+});
+
+test('an ARG gets its variable, unless that is a secret or looks like one', () => {
+  const environment = { SITE: 'a', HIDDEN: 'b', API_TOKEN: 'c', URL: 'pg://a:b@c', OTHER: 'd' };
+  const build = { 'x-variables': ['SITE', 'HIDDEN', 'API_TOKEN', 'URL'] };
+  const { args, withheld } = buildVariablesOf(
+    { build, environment },
+    { HIDDEN: { value: 'b', isSecret: true } },
+  );
+  expect([args, withheld]).toEqual([{ SITE: 'a' }, ['API_TOKEN', 'HIDDEN', 'URL']]);
+});
+
+test('any value reaches a generated build unchanged', () => {
+  fc.assert(
+    fc.property(fc.string({ unit: fc.constantFrom(...'a \'"$`\\\n#~;'.split('')) }), (value) => {
+      const { secrets } = buildVariablesOf({
+        build: { 'x-variables': true },
+        environment: { A: value },
+      });
+      expect(
+        execFileSync('sh', ['-c', `${atob(secrets.variables)}printf %s "$A"`], { encoding: 'utf8' }),
+      ).toBe(value);
+    }),
+    { numRuns: 25 },
+  );
+});
+
+test('a change of options can be repeated, and keeps what it does not name', () => {
+  const change = fc.record(
+    {
+      dir: fc.constantFrom('', '.', './a/'),
+      volumes: fc.array(fc.constantFrom('', 'a', 'a/', '/b')),
+      databases: fc.array(fc.constantFrom('', 'redis', 'postgres', 'postgres:A')),
+    },
+    { requiredKeys: [] },
+  );
+  fc.assert(
+    fc.property(change, change, (first, second) => {
+      const once = mergedAppOptions(mergedAppOptions({ port: 1 }, first), second);
+      expect([mergedAppOptions(once, second), once.port, appOptionsProblem(once)]).toEqual([
+        once,
+        1,
+        null,
+      ]);
+    }),
+  );
+});

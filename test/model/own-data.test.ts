@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest';
+import { isWithin } from '../../src/base/absolute-path.ts';
+import { dataPlaces } from '../../src/model/data/find-own-data.ts';
+import { publicDatabase } from '../../src/model/data/public-database.ts';
+import { fc } from '../property.ts';
+
+const image = {
+  '/': ['bin'],
+  '/app': ['main.js'],
+  '/app/public': ['site.css'],
+  '/data': [],
+  '/etc': [],
+};
+const placesOf = (files: string[], named: string[] = []) =>
+  dataPlaces({
+    files,
+    named,
+    headOf: (file) => (file.endsWith('rows') ? 'SQLite format 3' : 'text'),
+    namesInImage: (dir) => image[dir] ?? null,
+  });
+
+test.for([
+  ['/app/var/rows /app/var/rows-wal', 'directory /app/var'],
+  ['/app/shop.db /app/shop.db-wal', 'file /app/shop.db'],
+  ['/app/public/uploads/2026/a /app/public/uploads/b.js', 'directory /app/public/uploads'],
+  ['/app/photos/1/a.jpg /app/photos/2/a.jpg', 'directory /app/photos'],
+  ['/data/note /data/more/rows', 'directory /data'],
+  ['/etc/todo/rows /etc/todo.json', 'directory /etc/todo'],
+  ['/app/orders.json', 'mixed /app'],
+  [
+    '/tmp/a.db /app/.next/cache/a.png /app/storage/logs/a.txt /app/a.log /root/.cache/rows /app/a.pid',
+    '',
+  ],
+  ['/app/static/admin/a.css /app/static/img/a.png /app/config.json', ''],
+])('%s has the data "%s"', ([files, expected]) => {
+  expect(
+    placesOf(files.split(' '))
+      .map(({ form, path }) => `${form} ${path}`)
+      .join(),
+  ).toBe(expected);
+});
+
+test('each database and each file of a named path is in a place', () => {
+  const dir = fc.array(fc.constantFrom('/app', '/public', '/uploads', '/data', '/x'), { maxLength: 3 });
+  const file = fc
+    .tuple(dir, fc.constantFrom('/rows', '/a.db', '/a.js', '/a.png', '/a.log'))
+    .map((one) => one.flat().join(''));
+  fc.assert(
+    fc.property(fc.uniqueArray(file), (files) => {
+      const places = placesOf(files, ['/x']);
+      const isSaved = (one: string) =>
+        places.some((place) =>
+          place.form === 'directory' ? isWithin(place.path, one) : place.files.includes(one),
+        );
+      expect(files.filter((one) => /^\/x\/|rows$|\.db$/.test(one) && !isSaved(one))).toEqual([]);
+    }),
+  );
+});
+
+test.for([
+  [{}, true],
+  [{ ports: [{ target: 1, host_ip: '::' }] }, true],
+  [{ ports: [{ target: 1, host_ip: '127.0.0.1' }] }, false],
+  [{ 'x-public': true }, false],
+  [{ image: 'mongo-express' }, false],
+] as const)('a database with %j is public: %s', ([keys, isPublic]) => {
+  expect(
+    publicDatabase('shop', ['db', { image: 'mongo:8', ports: [{ target: 1 }], ...keys }]) !== null,
+  ).toBe(isPublic);
+});
