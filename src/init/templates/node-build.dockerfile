@@ -1,7 +1,7 @@
 FROM node:{{version}} AS build
 {{tool}}
-WORKDIR /app
 ENV PATH={{path}}:$PATH
+WORKDIR /app
 {{before}}
 RUN --mount=type=cache,target=/cache {{withVariables}} unset NODE_ENV; {{install}}
 {{after}}

@@ -427,6 +427,25 @@ const missedNight: Scene = {
 };
 
 /** By the title of their test. They need three machines. The one that sets the clocks comes last. */
+const exposedData: Scene = {
+  kinds: ['data-outside-volume', 'database-public'],
+  cause: async ({ manager, ok }) => {
+    const cwd = `${manager.dir}/exposed`;
+    const common = 'stop_grace_period: 0s, deploy: {placement: {constraints: [node.role==manager]}}';
+    const deploy = (keys: string) => {
+      manager.shell(`mkdir -p ${cwd}; echo 'services:
+  cache: {image: redis, ${common}, ${keys}}
+  web: {image: busybox, ${common}, x-keep-data: true, command: [sh, -c, "mkdir /uploads; date >/uploads/a; sleep 999"]}' >${cwd}/compose.yaml`);
+      return manager.ok(['deploy', '--grant'], { cwd, timeoutMs: 180_000 });
+    };
+    await deploy('ports: ["6390:6379"]');
+    return async () => {
+      await ok('volume add /uploads -p exposed --service web');
+      await deploy('');
+    };
+  },
+};
+
 export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
   'a path that loses large packets': [lostLargePackets],
@@ -451,5 +470,6 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a damaged repository': [damagedBackup],
   'a repository that removes nothing': [lastingBackup],
   'a restored store': [restoredStore],
+  'exposed data': [exposedData],
   'a missed backup': [missedNight],
 };

@@ -1,0 +1,91 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { needDebian } from '../programs.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+// An application without a compose file. The tests build on each other.
+let world: World, cwd: string;
+useWorld((made) => void (world = made), 180_000);
+
+const Dockerfile = `FROM busybox
+ARG TITLE API_TOKEN
+WORKDIR /app
+COPY --chown=7:7 main.sh .
+RUN chown 7:7 . && echo "$TITLE/$API_TOKEN" >/built
+USER 7:7
+EXPOSE 8080
+HEALTHCHECK --interval=1s CMD true
+CMD ["sh", "main.sh"]
+`;
+const server = `echo 'no such table'; exec nc -ll -p 8080 -e sh -c 'read a; printf "HTTP/1.0 500 No\\r\\n\\r\\n"; sleep 1'`;
+
+async function ok(line: string): Promise<string> {
+  const { stdout, stderr } = await world.ok(line.split(' '), { cwd, timeoutMs: 180_000 });
+  return stdout + stderr;
+}
+const inWeb = async (script: string) =>
+  (await world.ok([...'compose -p notes exec -T web sh -c'.split(' '), script])).stdout.trim();
+const change = (version: string) => writeFileSync(join(cwd, 'main.sh'), `${server} # ${version}`);
+
+afterAll(async () => {
+  await world.run('compose -p notes down -v -t 0'.split(' '));
+  for (const name of (await ok('volume ls --kept -q')).match(/\S+/g) ?? [])
+    await ok(`volume rm ${name}`);
+}, 60_000);
+
+test('a variable reaches its ARG, a token does not, and env apply says that a build is needed', async () => {
+  cwd = world.project({ Dockerfile, 'main.sh': server });
+  await ok('env set notes TITLE=one API_TOKEN=hidden');
+  expect(await ok('deploy -p notes')).toContain('no value for ARG API_TOKEN');
+  await ok('env set notes TITLE=two');
+  expect(await ok('env apply notes')).toContain('built with other values of TITLE');
+  expect(await inWeb('echo $TITLE $(cat /built)')).toBe('two one/');
+}, 240_000);
+
+test('a backup names the data outside volumes, and proves nothing without any', async () => {
+  await needDebian('restic=restic');
+  await inWeb('mkdir uploads cache; echo first | tee uploads/a cache/a.png rows.db');
+  const repository = `--repo ${join(world.dir, 'backups')}`;
+  world.setEnv('RESTIC_PASSWORD', 'example');
+  await ok(`backup schedule night --application notes ${repository} --init --cron @yearly --rehearse`);
+  expect(await ok('backup run night')).toMatch(/lacks \/app\/uploads.*has no data/);
+  const { stdout } = await world.run(['status', 'notes']);
+  expect(stdout).toMatch(/flotilla volume add \/app\/uploads[^]*Last proved restore: never/);
+  expect(stdout).not.toContain('/app/cache');
+  await ok('backup rm night');
+}, 240_000);
+
+test('a deployment saves that data, and a new volume takes the present files with their owner', async () => {
+  change('two');
+  const output = await ok('deploy -p notes');
+  const [uploads, rows] = ['uploads', 'rows'].map(
+    (name) => new RegExp(`put-back (\\S+${name}\\S+);`).exec(output)[1],
+  );
+  expect(await ok(`run --rm -v ${rows}:/kept busybox ls /kept`)).toBe('rows.db\n');
+  await inWeb('mkdir uploads; echo second >uploads/a');
+  await ok('volume add /app/uploads -p notes');
+  change('three');
+  await ok('deploy -p notes');
+  expect(await inWeb('echo $(cat uploads/a) $(stat -c %u uploads)')).toBe('second 7');
+  await ok(`volume put-back ${uploads}`);
+  expect(await inWeb('cat uploads/a')).toBe('first');
+}, 240_000);
+
+test('a failed migration leaves the former version running, and its later writes reach the volume', async () => {
+  await inWeb('mkdir store; echo early >store/a');
+  const failed = await world.run('deploy -p notes --volume store --migrate-command false'.split(' '), {
+    cwd,
+    timeoutMs: 180_000,
+  });
+  expect(failed.code).toBe(1);
+  await inWeb('echo late >>store/a');
+  await ok('deploy -p notes --migrate-command true --volume /new');
+  expect(await inWeb('touch /new/a && echo $(cat store/a)')).toBe('early late');
+}, 240_000);
+
+test('a new domain is requested, and a server error comes with the last lines', async () => {
+  await needDebian('haproxy=haproxy');
+  expect(await ok('domain add notes.localhost -p notes')).toMatch(/status 500[^]*no such table/);
+}, 120_000);
