@@ -48,11 +48,12 @@ services:
     image: postgres:15
     restart: unless-stopped
     environment:
+      POSTGRES_USER: app
       POSTGRES_PASSWORD: ${DB_PASSWORD}
     volumes: ["data:/var/lib/postgresql/data"]
     # Without -h, the check would pass while the image is still creating the database.
     healthcheck:
-      test: pg_isready -h 127.0.0.1 -U postgres
+      test: pg_isready -h 127.0.0.1 -U app
       interval: 10s
       start_period: 5m
       start_interval: 1s

@@ -3,7 +3,7 @@ import { Database } from './postgres.js';
 export const db = new Database({
   host: 'db',
   port: 5432,
-  user: 'postgres',
-  database: 'postgres',
+  user: 'app',
+  database: 'app',
   password: process.env.DB_PASSWORD,
 });

@@ -24,12 +24,13 @@ function partOf(name: string, { from, to }: { from?: string; to?: string } = {})
 function useShop(servers: number) {
   let lab: Lab;
   let outside: Outside;
-  const follow = (page: string): Promise<string> => followText(outside.adapt(page), lab);
+  const follow = (page: string): Promise<string> =>
+    followText(outside.adapt(`\n\n    laptop$ cd ~/shop\n\n${page}`), lab);
   beforeAll(async () => {
     lab = await openLab({ nodes: servers + 1, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
     outside = await startOutside(lab);
     for (const name of ['shop', 'blog']) await outside.gitea.repository(name);
-    await follow(partOf('tutorial', { from: '2. ', to: '4. ' }));
+    await followText(outside.adapt(partOf('tutorial', { from: '2. ', to: 'Push a change' })), lab);
   }, timeout);
   afterAll(() => Promise.all([outside?.close(), lab?.close()]), 60_000);
 
@@ -80,7 +81,7 @@ describe.skipIf(!hasMicromamba)("the guide's commands on one server", { timeout 
   });
 
   test('remove an application', async () => {
-    await follow(partOf('deploy', { from: 'Remove an application' }));
+    await follow(`    laptop$ cd ~/blog\n\n${partOf('deploy', { from: 'Remove an application' })}`);
     expect(await machines()[0].ok(['volume', 'ls', '-q'])).not.toContain('blog');
   });
 
@@ -92,7 +93,7 @@ describe.skipIf(!hasMicromamba)("the guide's commands on one server", { timeout 
   test('back up to S3, and restore', async () => {
     const printed = await follow(partOf('backups', { to: 'When all servers are lost' }));
     backupPassword = /not shown again: (\S+)/.exec(printed)[1];
-    expect(readFileSync(join(machines()[0].dir, 'orders.sql'), 'utf8')).toContain('teapot');
+    expect(readFileSync(join(machines()[2].dir, 'orders.sql'), 'utf8')).toContain('teapot');
     await expectDataOn(0);
   });
 
@@ -108,9 +109,7 @@ describe.skipIf(!hasMicromamba)("the guide's commands on one server", { timeout 
 
   test('bring everything back on a new server, and then deploy what was pushed since the backup', async () => {
     await machines()[0].powerOff();
-    await follow(
-      '\n\n    laptop$ cd shop && echo Later > greeting.txt && git commit -qam Later && git push -q\n',
-    );
+    await follow('\n\n    laptop$ echo Later > greeting.txt && git commit -qam Later && git push -q\n');
     await follow(
       partOf('backups', { from: 'When all servers are lost' }).replace('YOUR_PASSWORD', backupPassword),
     );

@@ -10,6 +10,7 @@ import { startPebble } from '../../lab/pebble.ts';
 import { s3Command, s3Login, s3Port } from '../../lab/s3-server.ts';
 import { startGitea } from '../gitea.ts';
 import { needDebian } from '../programs.ts';
+import { checkout, giveOwnSystem, ok, serveSsh, trustSsh } from '../install/packages.ts';
 
 export type Outside = Awaited<ReturnType<typeof startOutside>>;
 
@@ -32,8 +33,10 @@ export async function startOutside(lab: Lab) {
   const gitHost = lab.relay(gitea.port);
   const chatHost = lab.relay(chat.port);
 
+  await connectBySsh(laptop, server);
+
   // What a reader already has: a token, a configured git, and a curl that trusts the CA.
-  writeFileSync(join(server.dir, 'token.txt'), gitea.token);
+  writeFileSync(join(laptop.dir, 'token.txt'), gitea.token);
   writeFileSync(join(laptop.dir, '.git-credentials'), `http://team:${gitea.token}@${gitHost}\n`);
   writeFileSync(
     join(laptop.dir, '.gitconfig'),
@@ -44,6 +47,7 @@ export async function startOutside(lab: Lab) {
   /** Replaces the machines, addresses and keys of a page with those of the lab. */
   const adapt = (page: string): string =>
     page
+      .replaceAll('root@shop.example.com', `root@${server.address}`)
       .replaceAll('server$', () => `${server.name}$`)
       .replaceAll(/server(?=\d)/g, 'node')
       .replaceAll('laptop$', () => `${laptop.name}$`)
@@ -59,6 +63,19 @@ export async function startOutside(lab: Lab) {
     await gitea.close();
   };
   return { adapt, gitea, pebble, messages: chat.messages, close };
+}
+
+/** The server has the command of the checkout, which `setup` keeps. test/e2e/install tests the installation. */
+async function connectBySsh(laptop: Machine, server: Machine): Promise<void> {
+  await needDebian('/usr/sbin/sshd=openssh-server', 'sudo=sudo');
+  const key = join(laptop.dir, 'key');
+  for (const machine of [laptop, server]) giveOwnSystem(machine);
+  await ok(
+    server,
+    `ssh-keygen -q -t ed25519 -N '' -f ${key}; ln -s ${checkout}/bin/flotilla /usr/local/bin`,
+  );
+  await serveSsh(server, key);
+  await trustSsh(laptop, key);
 }
 
 /** The server ends with its machine. It is ready long before a page gets to its backups. */

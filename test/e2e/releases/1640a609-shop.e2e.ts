@@ -60,7 +60,7 @@ test('the cluster is upgraded and updates the shop, and loses no request and no 
   console.log(loadText(results));
   expect(results.flatMap((one) => one.failures)).toEqual([]);
 
-  const count = ['psql', '-U', 'postgres', '-Atc', 'select count(*) from orders'];
+  const count = ['psql', '-U', 'app', '-Atc', 'select count(*) from orders'];
   const rows = Number(await first.ok(['exec', 'shop-db-1', ...count]));
   expect(rows).toBeGreaterThan(0);
   expect(rows).toBe(results.reduce((sum, one) => sum + one.requests, 0));
