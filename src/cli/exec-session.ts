@@ -2,6 +2,7 @@ import { execInContainer } from '../api/containers.ts';
 import type { ApiClient, CliContext } from './context.ts';
 import { variablesOf } from './env-file.ts';
 import { runStreams } from './stream-session.ts';
+import { refuseOnWindows } from '../os/desktop/windows.ts';
 
 export type ExecCall = {
   readonly client: ApiClient;
@@ -31,6 +32,7 @@ export async function execIn(call: ExecCall): Promise<void> {
     privileged: call.isPrivileged,
     detach: call.isDetached,
   };
+  if (call.isTty && body.stdin) refuseOnWindows('a terminal in a container');
   const connection = await call.client.connect(execInContainer, { name: call.containerId, body });
   const { isTty } = call;
   throw await runStreams({ context, connection, isTty, isInteractive: body.stdin });

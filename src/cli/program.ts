@@ -22,10 +22,10 @@ const variables = { config: 'DOCKER_CONFIG', context: 'DOCKER_CONTEXT', host: 'D
 const localCommands: readonly string[] = ['doctor', 'rootless', 'store'];
 
 /** In a linked checkout, these go to its server. Docker's commands, such as `compose` and `ps`, don't. */
-const linkedCommands: readonly string[] = [
-  ...['app', 'audit', 'backup', 'database', 'domain', 'env', 'git', 'ingress', 'job', 'node', 'notify'],
-  ...['override', 'permit', 'silence', 'status', 'ui', 'user', 'why'],
-];
+const linkedCommands: readonly string[] = (
+  'app audit backup database domain env git ingress job node notify ' +
+  'override permit silence status ui user why'
+).split(' ');
 
 /** These need the file modes or the programs of Linux or macOS from their beginning. */
 const unixCommands: readonly string[] = [...localCommands, 'build', 'deploy', 'setup'];

@@ -14,7 +14,7 @@ test('a fix names buttons and pages, and keeps the commands that need a shell', 
   expect(shown('correct what `flotilla git logs shop` shows; or run `flotilla git sync shop`')).toBe(
     'correct what [the output of the run](/applications/shop/repository) shows; or press “Retry the push”',
   );
-  expect(shown('to see more: flotilla compose -p shop logs --previous --tail 50 web')).toBe(
+  expect(shown('to see more: flotilla logs -p shop --previous --tail 50 web')).toBe(
     'to see more: [the log of replaced containers](/applications/shop/logs?of=replaced)',
   );
   expect(shown('run `flotilla backup recover`')).toBe('run `flotilla backup recover`');

@@ -44,6 +44,7 @@ from_laptop() {
   check "the registry's PostgreSQL stands in for version 17" \
     on_laptop ssh root@192.0.2.10 'flotilla pull -q postgres:15 && flotilla tag postgres:15 postgres:17'
   check 'deploy starts the site and its database' on_laptop flotilla deploy --with postgres
+  check 'the database answers' on_laptop flotilla exec db pg_isready
   check 'the site gets a domain' on_laptop flotilla domain add shop.localhost
   check 'the site answers' until_true 30 says 'the shop' on_laptop curl -sk --connect-to ::192.0.2.10: https://shop.localhost
 }

@@ -99,7 +99,7 @@ function logsHint(project: string, story: readonly Episode[]): string[] {
   const { since, until } = periodAround(bad);
   return [
     `To read the logs around ${timeText(bad.timeMs)}:`,
-    `    flotilla compose -p ${project} logs -t --since ${timeText(since)} --until ${timeText(until)}`,
+    `    flotilla logs -p ${project} -t --since ${timeText(since)} --until ${timeText(until)}`,
   ];
 }
 

@@ -89,7 +89,7 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
       const { name } = aboutService(view, service).subject;
       const culprits = culpritsText(view, route, new Set(seen?.flatMap((one) => one.failingTaskIds)));
       const logs = isOfCompose(service, get(view, 'project', service.projectName))
-        ? `compose -p ${service.projectName} logs --tail 50 ${service.name}`
+        ? `logs -p ${service.projectName} --tail 50 ${service.name}`
         : `service logs --tail 50 ${name}`;
       const correction = `correct what \`flotilla ${logs}\` shows`;
       yield {

@@ -11,11 +11,11 @@ function viewOf(command: string, application: string): FixPart | undefined {
     [/^git logs /, 'the output of the run', `${application}/repository`],
     [/^git update /, 'the settings of the repository', `${application}/repository`],
     [
-      /^compose -p \S+ logs --previous/,
+      /^(?:compose -p \S+ logs|logs -p \S+) --previous/,
       'the log of replaced containers',
       `${application}/logs?of=replaced`,
     ],
-    [/^(?:compose -p \S+|service) logs/, 'the log', `${application}/logs`],
+    [/^(?:compose -p \S+|service) logs|^logs -p /, 'the log', `${application}/logs`],
     [/^compose -p \S+ history$/, 'the history', `${application}/history`],
     [/^job logs /, 'the last run of the job', `${application}/jobs`],
     [/^why /, 'the page of the application', application],

@@ -7,6 +7,8 @@ import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { condaPrefix, hasMicromamba, noMicromamba } from '../programs.ts';
 import { checkout, giveOwnSystem, makePackage, ok, serveSsh, sh, trustSsh } from './packages.ts';
+import { deployment } from '../../cluster/world.ts';
+import { socketPathOf } from '../../../src/base/daemon-dirs.ts';
 
 // node1 and node2 are empty servers, and node3 is a laptop with the client package. The tests build on each other.
 vi.setConfig({ testTimeout: 400_000 });
@@ -103,7 +105,9 @@ test('the everyday commands need no name', async () => {
   expect(await user('flotilla exec web printenv A')).toBe('1');
   expect(await user('flotilla logs')).toMatch(/web-1 +\| serving/);
   expect(await user('flotilla logs -n1 shop-web-1')).toBe('serving');
-  expect(await user('flotilla app history')).toContain('rollback to revision');
+  expect(await user('flotilla app history')).toMatch(
+    /rollback to revision[^]*changed settings: the override file/,
+  );
   expect((await attempt('flotilla env set shopp A=1')).stderr).toContain('did you mean shop?');
   await ok(server, 'flotilla run --name web busybox echo mine');
   expect(await user('flotilla logs web')).toBe('mine');
@@ -142,7 +146,7 @@ test('`app rm` leaves only the data, with which the application can return', asy
     3,
     expect.stringContaining('domains: shop.localhost'),
   ]);
-  await user('flotilla app rm --force; flotilla app rm --force blog');
+  await user('flotilla app rm --force; flotilla app rm --force blog; flotilla app rm -f shopp');
   expect(await user('flotilla app rm --dry-run')).toMatch(
     /^Kept for a week:\n {2}generated passwords: DB_PASSWORD\n/,
   );
@@ -154,8 +158,9 @@ test('`app rm` leaves only the data, with which the application can return', asy
   expect(await user(`flotilla exec db ${query}`)).toBe('7');
 });
 
-test('a database is removed for good, and its volume stays', async () => {
-  await user('flotilla database rm postgres; flotilla deploy');
+test('`database rm` names the command that removes a database of --with, whose volume stays', async () => {
+  const { stderr } = await attempt('flotilla database rm postgres');
+  await user(/flotilla deploy .*/.exec(stderr)[0]);
   expect(await ok(server, 'flotilla compose -p shop ps --services')).toBe('web');
   expect(await ok(server, 'flotilla volume ls -q')).toContain('shop_db-data');
 });
@@ -172,6 +177,24 @@ test('a script with Windows line endings is named as the cause', async () => {
     `-v ${dir}:/d -w /d busybox ./start`,
   ])
     expect((await sh(server, `flotilla run --rm ${rest}`)).stderr).toContain('Windows line endings');
+});
+
+test('the daemon refuses a mount whose source is not absolute', async () => {
+  const web = {
+    image: 'busybox',
+    volumes: [{ type: 'bind', source: 'C:\\site/conf', target: '/conf' }],
+  };
+  writeFileSync(
+    join(dir, 'up.json'),
+    JSON.stringify({ deployment: deployment({ web }), goal: 'started' }),
+  );
+  const socket = socketPathOf({ FLOTILLA_RUN: join(server.dir, 'run') });
+  expect(
+    await ok(
+      server,
+      `curl -s --unix-socket ${socket} --json @${dir}/up.json http://localhost/v1/projects/shop/up`,
+    ),
+  ).toContain('not an absolute path');
 });
 
 test("the guide's workflow for GitHub Actions passes actionlint", async ({ skip }) => {

@@ -252,7 +252,12 @@ test('a refused schedule keeps its input, and the application is restored from a
   await press(page, 'Restore');
   await field('Snapshot').selectOption({ index: 1 });
   await look('restore');
-  await submit('Restore');
+  const asksBeforeLeaving = "!dispatchEvent(new Event('beforeunload', { cancelable: true }))";
+  await Promise.all([
+    expect.poll(() => page.evaluate(asksBeforeLeaving), { timeout: 60_000 }).toBe(true),
+    submit('Restore'),
+  ]);
+  expect(await page.evaluate(asksBeforeLeaving)).toBe(false);
   expect(await inWeb('cat /data/docs/note')).toBe('first\n');
   await look('restore-progress');
   expect((await world.ok(['app', 'history', '-p', 'shop'])).stdout).toMatch(/restored .*from snapshot/);

@@ -55,7 +55,7 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
 
 export function releaseAdvice(view: View, projectName: string, failure: ReleaseFailure): Fix {
   const { returnedTo, held, serviceName } = failure;
-  const logs = `flotilla compose -p ${projectName} logs`;
+  const logs = `flotilla logs -p ${projectName}`;
   // The logs of replaced containers go back many versions.
   const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
   if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;

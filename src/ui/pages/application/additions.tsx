@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { listRoutes } from '../../../api/ingress.ts';
 import { readOverride } from '../../../api/revisions.ts';
-import { databaseNames } from '../../../model/revisions/override.ts';
+import { databaseKinds, databaseNames } from '../../../model/revisions/override.ts';
 import { databasesIn } from '../../../spec/print/edit-databases.ts';
 import { hostsIn } from '../../../spec/print/edit-routes.ts';
 import { startChange } from '../../data/changes.ts';
@@ -12,6 +12,7 @@ import { Loaded, Section } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { databaseTitles } from './add-database.tsx';
 import { editOverride } from './add-domain.tsx';
+import { useApplications } from '../../data/cluster.ts';
 
 /** `text`: the override file, which only admins can change. */
 type Props = { readonly project: string; readonly text: string; readonly isAdmin: boolean };
@@ -88,37 +89,58 @@ function Domains({ project, text, isAdmin }: Props): ReactNode {
 }
 
 function Databases({ project, text, isAdmin }: Props): ReactNode {
-  const kinds = databasesIn(text);
-  if (kinds.length === 0)
-    return <p className="muted">No database was added to the compose file of {project}.</p>;
+  const added = databasesIn(text);
+  const services = useApplications().data?.find((one) => one.name === project)?.services ?? [];
+  const servicesOf = (kind: string): string[] =>
+    services.flatMap((one) => (one.image.split(/[:@]/)[0] === kind ? one.serviceName : []));
+  const kinds = databaseKinds.filter((kind) => added.includes(kind) || servicesOf(kind).length > 0);
+  if (kinds.length === 0) return <p className="muted">No database was added to {project}.</p>;
   return (
     <Table
       label="Databases"
       rows={kinds}
       keyOf={(kind) => kind}
       columns={[
-        { title: 'Database', cell: (kind) => databaseTitles[kind] },
-        { title: 'Service', cell: (kind) => databaseNames[kind].service },
+        {
+          title: 'Database',
+          cell: (kind) => (
+            <>
+              {databaseTitles[kind]}
+              {!added.includes(kind) && (
+                <small>
+                  To remove it, deploy without it: it comes from the compose file, or from the option{' '}
+                  <code>--with</code>.
+                </small>
+              )}
+            </>
+          ),
+        },
+        {
+          title: 'Service',
+          cell: (kind) =>
+            added.includes(kind) ? databaseNames[kind].service : servicesOf(kind).join(', '),
+        },
         isAdmin && {
           title: 'Actions',
           kind: 'actions',
-          cell: (database) => (
-            <RemoveButton
-              what={databaseTitles[database]}
-              onConfirm={() =>
-                void startChange(
-                  `Remove ${databaseTitles[database]}`,
-                  editOverride(project, { kind: 'remove-database', database }),
-                )
-              }
-            >
-              <p>
-                The database stops, and its clients are deployed without{' '}
-                <code>{databaseNames[database].variable}</code>. Its data stays until you remove its
-                volume.
-              </p>
-            </RemoveButton>
-          ),
+          cell: (database) =>
+            added.includes(database) && (
+              <RemoveButton
+                what={databaseTitles[database]}
+                onConfirm={() =>
+                  void startChange(
+                    `Remove ${databaseTitles[database]}`,
+                    editOverride(project, { kind: 'remove-database', database }),
+                  )
+                }
+              >
+                <p>
+                  The database stops, and its clients are deployed without{' '}
+                  <code>{databaseNames[database].variable}</code>. Its data stays until you remove its
+                  volume.
+                </p>
+              </RemoveButton>
+            ),
         },
       ]}
     />
