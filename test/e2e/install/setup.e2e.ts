@@ -9,6 +9,7 @@ import { condaPrefix, hasMicromamba, noMicromamba } from '../programs.ts';
 import { checkout, giveOwnSystem, makePackage, ok, serveSsh, sh, trustSsh } from './packages.ts';
 import { deployment } from '../../cluster/world.ts';
 import { socketPathOf } from '../../../src/base/daemon-dirs.ts';
+import { addTags } from '../../lab/first-hour/base-images.ts';
 
 // node1 and node2 are empty servers, and node3 is a laptop with the client package. The tests build on each other.
 vi.setConfig({ testTimeout: 400_000 });
@@ -50,6 +51,8 @@ beforeAll(async () => {
     mkdirSync(dirname(join(dir, name)), { recursive: true });
     writeFileSync(join(dir, name), text);
   }
+  // The mirror only has Debian's version.
+  await addTags(process.env['FLOTILLA_TEST_MIRROR'], { name: 'postgres', tags: ['17'] });
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [server, , laptop] = lab.machines;
   for (const machine of lab.machines) giveOwnSystem(machine);
@@ -71,7 +74,6 @@ test('the client package is small, and says what it needs for a server', async (
 
 test('three commands take an empty server to a site with a database and a domain', async () => {
   expect(await user(`${checkout}/bin/flotilla setup root@node1`)).toContain('has the context node1');
-  await ok(server, 'flotilla pull -q postgres:15; flotilla tag postgres:15 postgres:17');
   expect(await user('flotilla deploy --with postgres 2>&1')).toContain('shop on node1');
   await user('flotilla domain add shop.localhost');
   expect(await visit()).toBe('first');
