@@ -42,7 +42,8 @@ services:
       interval: 5s
       start_interval: 200ms
       start_period: 10s
-    restart: unless-stopped
+    deploy:
+      restart_policy: {condition: any}
 
   api:
     <<: *app
@@ -70,6 +71,7 @@ services:
       start_period: 20s
       start_interval: 300ms
     deploy:
+      restart_policy: {condition: any}
       resources:
         limits:
           memory: 256M

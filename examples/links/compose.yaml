@@ -18,7 +18,8 @@ services:
       interval: 5s
       start_period: 10s
       start_interval: 200ms
-    restart: unless-stopped
+    deploy:
+      restart_policy: {condition: any}
     develop:
       watch:
         - {path: ./web, action: rebuild}
@@ -33,7 +34,8 @@ services:
       start_period: 10s
       start_interval: 200ms
     init: true
-    restart: unless-stopped
+    deploy:
+      restart_policy: {condition: any}
     develop:
       watch:
         - {path: ./api/src, action: sync+restart, target: /app/src}

@@ -11,7 +11,6 @@ services:
   web:
     <<: *app
     command: node web.js
-    restart: unless-stopped
     volumes: ["uploads:/uploads"]
     x-ingress:
       - host: ${DOMAIN:-shop.localhost}
@@ -22,8 +21,10 @@ services:
       interval: 10s
       start_period: 30s
       start_interval: 1s
-    # Two versions can share the uploads. Never give these two keys to a database.
     deploy:
+      # Unlike `restart`, this also restarts a server that hangs, once it is unhealthy.
+      restart_policy: {condition: any}
+      # Two versions can share the uploads. Never give these two keys to a database.
       update_config:
         order: start-first
         failure_action: rollback

@@ -27,6 +27,14 @@ export function dutiesOf(
       isNeeded: (objects) => hasRecordOf(objects, receiverRecords),
       load: async (term) => (await import('./notifications/lead.ts')).lead(context, term),
     },
+    trials: {
+      isNeeded: (objects, { tables }) =>
+        objects.some((one) => one.kind === 'project' || one.kind === 'service') &&
+        [...tables.project.values()].some(
+          ({ release }) => (release?.trial ?? release?.failure?.trial) !== undefined,
+        ),
+      load: async () => [(await import('./revisions/trials.ts')).watchTrials(context)],
+    },
     dnsRecords: {
       isNeeded: (objects) => hasRecordOf(objects, keptNames),
       load: async () => (await import('./dns-records/controllers.ts')).recordControllers(context),

@@ -20,6 +20,7 @@ import { gitRun } from '../model/git.ts';
 import { previewsMax } from '../model/git-previews.ts';
 import { registryLogin } from './image-transfers.ts';
 import { events, message, operation } from './operation.ts';
+import { trialDuration } from '../model/revisions/trial.ts';
 
 const variables = mapOf(nullable(text), textLike('the name of a variable', /^[A-Za-z_][\w.-]*$/));
 
@@ -50,6 +51,7 @@ export const gitSettings = named(
     buildMemoryBytes: optional(integer),
     buildConstraints: optional(listOf(text)),
     pushesImages: optional(flag),
+    trialMs: optional(trialDuration),
     pollMs: optional(integerFrom(0, 86_400_000)),
     hasWebhook: optional(flag),
     previews: optional(
@@ -87,6 +89,7 @@ const gitSource = named(
     branch: text,
     tags: optional(text),
     pollMs: integer,
+    trialMs: optional(integer),
     hasWebhook: flag,
     files: optional(listOf(text)),
     profiles: optional(listOf(text)),

@@ -114,6 +114,7 @@ const revision = named(
     dataRestores: optional(listOf(object({ timeMs: number, from: text }))),
     adoptedFrom: optional(texts),
     failedService: optional(text),
+    trialEndsMs: optional(number),
     hasNewCode: optional(flag),
     newSettings: optional(texts),
     changes: texts,

@@ -15,6 +15,7 @@ import { gitRun } from '../model/git.ts';
 import { uploadEntry } from '../model/uploads.ts';
 import { registryLogin } from './image-transfers.ts';
 import { bytes, events, message, operation } from './operation.ts';
+import { trialDuration } from '../model/revisions/trial.ts';
 
 const parameters = { project: text, id: textLike('32 hexadecimal digits', /^[0-9a-f]{32}$/) };
 
@@ -31,6 +32,7 @@ const uploadRequest = object({
   ),
   files: optional(listOf(text)),
   profiles: optional(listOf(text)),
+  trialMs: optional(trialDuration),
   options: optional(appOptions),
   logins: optional(listOf(registryLogin)),
 });

@@ -16,7 +16,11 @@ export function isOfContainers(backend: string): boolean {
 export const failureColumns = { byStatus: ['hrsp_5xx'], byProxy: ['eresp', 'econ'] } as const;
 
 /** For a request that has ended. */
-export function outcomeOf({ status, end, isMaintenance }: AccessLine): 'served' | 'failed' | 'ignored' {
+export function outcomeOf({
+  status,
+  end,
+  isMaintenance,
+}: Pick<AccessLine, 'status' | 'end' | 'isMaintenance'>): 'served' | 'failed' | 'ignored' {
   if (isMaintenance) return 'ignored';
   // `S` and `s`: the container has broken off, or has run out of time. That is how many WebSockets end.
   return status >= 500 || (status !== 101 && /^s/i.test(end)) ? 'failed' : 'served';

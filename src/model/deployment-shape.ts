@@ -16,6 +16,7 @@ import {
   textLike,
 } from '../base/shape.ts';
 import { revisionSource } from './revisions/revision-source.ts';
+import { trialDuration } from './revisions/trial.ts';
 
 const base64: Shape<string> = textLike(
   'bytes in base64',
@@ -36,6 +37,7 @@ const options: Shape<DeploymentOptions> = struct<DeploymentOptions>({
   noStart: flag,
   noRerun: optional(flag),
   isAtomic: optional(flag),
+  trialMs: optional(trialDuration),
   stopGraceMs: nullable(number),
   pull: oneOf('always', 'missing', 'never', 'policy'),
   resolveImage: optional(oneOf('always', 'changed', 'never')),

@@ -123,6 +123,8 @@ export type DeploymentOptions = {
   readonly noRerun?: boolean;
   /** All services have to become healthy. If one fails, all return to the previous revision. */
   readonly isAtomic?: boolean;
+  /** For an atomic deployment: for how long afterwards new code that fails is still taken back. */
+  readonly trialMs?: number;
   readonly stopGraceMs: number | null;
   readonly pull: 'always' | 'missing' | 'never' | 'policy';
   /**

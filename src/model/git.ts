@@ -1,4 +1,5 @@
 import {
+  flag,
   integer,
   listOf,
   named,
@@ -47,6 +48,8 @@ export type GitRun = {
   readonly createdMs: number;
   readonly startedMs?: number | undefined;
   readonly endedMs?: number | undefined;
+  /** It was deployed, and has only failed afterwards. */
+  readonly hasFailedTrial?: boolean | undefined;
   /** Why it has failed. */
   readonly message?: string | undefined;
   /** The permits that it has lacked. */
@@ -79,6 +82,7 @@ export const gitRun: Shape<GitRun> = named(
     createdMs: number,
     startedMs: optional(number),
     endedMs: optional(number),
+    hasFailedTrial: optional(flag),
     message: optional(text),
     permits: optional(listOf(text)),
     variables: optional(listOf(text)),
@@ -233,11 +237,11 @@ export function requestAfterPoll(
 export function repeatedEnd(
   runs: readonly GitRun[],
   commit: string,
-): Pick<GitRun, 'state' | 'ending' | 'message'> | null {
+): Pick<GitRun, 'state' | 'ending' | 'message' | 'hasFailedTrial'> | null {
   const last = lastOfBranch(runs);
   if (last === undefined || (last.tip ?? last.commit) !== commit) return null;
-  const { state, ending, message } = last;
-  return state === 'failed' ? { state, ending, message } : { state: 'unchanged' };
+  const { state, ending, message, hasFailedTrial } = last;
+  return state === 'failed' ? { state, ending, message, hasFailedTrial } : { state: 'unchanged' };
 }
 
 /** Marks the last deployed run, and those that have repeated it, if an older revision runs by now. */
@@ -274,6 +278,7 @@ export function runAfterUpdate(
   const needsRetry = last === undefined || (last.state === 'failed' && last.releaseId === undefined);
   if (change === 'triggers' || (change === 'credentials' && !needsRetry))
     return { reason: 'these settings do not change what is deployed' };
+  if (last?.hasFailedTrial === true) return { reason: 'the last run has failed its trial' };
   if (last !== undefined && isFinished(last) && stateText(last) !== last.state)
     return { reason: `the last run was ${stateText(last).replace('-', ' ')}` };
   const deployed = runs.find((one) => one.state === 'deployed');
@@ -301,6 +306,8 @@ export type CommitJob = {
   /** undefined: version 0.2.0 has added the repository, and let every test out of its networks. */
   readonly testHasEgress: boolean | undefined;
   readonly pushesImages: boolean;
+  /** 0: no trial. */
+  readonly trialMs: number;
   readonly buildLimits: BuildLimits;
   /** undefined: the leader builds. */
   readonly buildNode: { readonly id: string; readonly hostname: string } | undefined;

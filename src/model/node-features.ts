@@ -21,6 +21,13 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  trials: {
+    since: '0.6',
+    name: 'the trial of a new version',
+    page: 'trial.md',
+    needs: 'managers',
+    until: 'An older leader takes no version back after its deployment.',
+  },
   uploads: {
     since: '0.6',
     name: '`flotilla deploy`',

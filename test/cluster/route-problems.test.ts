@@ -54,7 +54,8 @@ describe('a route', () => {
   test.for([
     ['with a deployment', 20_000, ['flotilla rollback -p shop 1']],
     ['before it', 0, []],
-    ['long after it', hour, []],
+    ['ten minutes after it', 10 * minute, ['flotilla rollback -p shop 1']],
+    ['long after it', 2 * hour, []],
     ['with a deployment three minutes ago', 3 * minute, ['flotilla rollback -p shop 1'], 36],
     ['minutes before it', minute, [], 36],
   ])('whose requests began to fail %s', ([, laterMs, commands, slots = 4]) => {

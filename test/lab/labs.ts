@@ -61,7 +61,7 @@ export const labs: Readonly<Record<string, LabRow>> = {
     short: ['MINUTES=12'],
   },
   week: {
-    help: "Play a company's week of pushes, rollbacks and a bad night on three machines: [ONLY=night] [KEEP=1]",
+    help: "Play a company's week of pushes, rollbacks and a bad night on three machines: [ONLY=night|weekend] [KEEP=1]",
     script: 'week.ts',
     needs: [curl, haproxy, 'git=git', 'ssh-keygen=openssh-client'],
   },

@@ -82,10 +82,13 @@ const database = `module.exports = (statement) => new Promise((resolve, reject) 
 /** Only a version with errors answers with 500. A failure of the database is a 507. */
 const web = `const [query, { version, flaw }] = [require('./db'), require('./release.json')];
 if (flaw === 'crashes') throw new Error('a module is missing');
+if (/^crashes-after/.test(flaw)) setTimeout(() => require('assert').fail('out of handles'), flaw.slice(-2) * 1000);
 let count = 0;
 const server = require('http').createServer(async (request, response) => {
   request.resume();
   await new Promise((resolve) => setTimeout(resolve, 150));
+  if (flaw === 'only-errors') return console.error('no such template'), response.writeHead(500).end();
+  if (flaw === 'needs-database' && !(await query('select 1').catch(() => null))) return response.writeHead(507).end();
   if (request.method === 'GET') return response.end(version + ' ' + process.env.GREETING);
   if (flaw === 'errors' && count++ % 2 === 0) return response.writeHead(500).end();
   query('insert into orders default values returning id').then(
@@ -114,7 +117,14 @@ process.on('SIGTERM', () => {
 
 export function release(
   version: string,
-  flaw: 'crashes' | 'worker-crashes' | 'errors' | null = null,
+  flaw:
+    | 'crashes'
+    | 'worker-crashes'
+    | 'errors'
+    | 'only-errors'
+    | `crashes-after-${10 | 40}`
+    | 'needs-database'
+    | null = null,
 ): Record<string, string> {
   return { 'release.json': JSON.stringify({ version, flaw }) };
 }

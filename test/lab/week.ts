@@ -11,13 +11,14 @@ import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
 import { type LoadResult, startLoad } from './start-load.ts';
 import { release, shopFiles, shopHost } from './week-shop.ts';
+import { badVersions, goodVersion, hungServer } from './week-trials.ts';
 
 // `make lab-week`: a company's week on three managers with a Gitea, while customers place orders through every node.
 // No request may fail except those that a bad version answers, and no order may be lost.
 // In: a registry on this host's loopback.
 const [mirror = ''] = process.argv.slice(2);
 const [only = '', isKept] = [process.env['ONLY'], process.env['KEEP'] === '1'];
-assert.ok(['', 'night'].includes(only), 'usage: make lab-week [ONLY=night] [KEEP=1]');
+assert.ok(['', 'night', 'weekend'].includes(only), 'usage: make lab-week [ONLY=night|weekend] [KEEP=1]');
 const stepMsMax = 300_000;
 const preview = 'shop_git-preview-feature-cart';
 const previewHost = 'feature-cart.preview.example.com';
@@ -83,7 +84,7 @@ async function openCompany(lab: Lab, gitea: Gitea) {
   };
 }
 
-type Company = Awaited<ReturnType<typeof openCompany>>;
+export type Company = Awaited<ReturnType<typeof openCompany>>;
 
 async function expectVersion({ run, page }: Company, version: string, greeting: string): Promise<void> {
   for (const service of ['web', 'worker'])
@@ -309,8 +310,12 @@ async function playWeek(lab: Lab, gitea: Gitea): Promise<boolean> {
   const hooks = await forwardPort(company.desk, 7381);
   await monday(company, `http://${lab.relay(gitea.port)}/team/shop.git`, gitea.token, hooks.port);
   const urls = lab.machines.map((one) => `http://${one.address}/`);
-  const isGood = only === 'night' || (await playDays(company, urls));
-  await night(company, lab, urls);
+  const isGood = only !== '' || (await playDays(company, urls));
+  if (only !== 'night') {
+    day('The weekend: bad versions take themselves back, and a good one stays');
+    for (const play of [badVersions, goodVersion, hungServer]) await play(company, lab);
+  }
+  if (only !== 'weekend') await night(company, lab, urls);
   return isGood;
 }
 

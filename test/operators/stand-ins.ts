@@ -56,6 +56,8 @@ const loadedOnDemand = [
   'actions/project-files/places',
   'actions/project-files/unlisted',
   'actions/project-files/unrestored',
+  'actions/revisions/roll-back',
+  'actions/revisions/trials',
   'actions/schedules/backup-plans',
   'actions/schedules/perform-backup',
   'actions/standby/copy',

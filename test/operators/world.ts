@@ -17,6 +17,7 @@ export type Invariant =
   | 'preview'
   | 'one path'
   | 'one ending'
+  | 'trial'
   | 'digest'
   | 'old disk'
   | 'ready'

@@ -42,6 +42,7 @@ export const gitActions: readonly Action[] = [
         tags: settings.tags || undefined,
         pollMs,
         hasWebhook,
+        trialMs: settings.trialMs,
         files: settings.files,
         profiles: settings.profiles,
         testService: settings.testService,
@@ -68,7 +69,7 @@ export const gitActions: readonly Action[] = [
     records.edit((table) => {
       const {
         id,
-        settings: { files, profiles, skipsOverride },
+        settings: { files, profiles, skipsOverride, trialMs },
       } = found(table.get(sourceRecords, project), project);
       const hasUploads = table.get(uploadRecords, project) !== null;
       // The variables belong to the application, also those that version 0.2.0 has stored with the repository.
@@ -76,7 +77,7 @@ export const gitActions: readonly Action[] = [
       forgetRuns(table, project);
       table.remove(sourceRecords, project);
       if (hasUploads)
-        table.put(uploadRecords, project, { id, settings: { files, profiles, skipsOverride } });
+        table.put(uploadRecords, project, { id, settings: { files, profiles, skipsOverride, trialMs } });
       return {};
     }),
   ),

@@ -6,6 +6,7 @@ import { memoryNow } from '../../os/machine-usage.ts';
 import type { Context } from '../context.ts';
 import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
+import { usualTrialMs } from '../../model/revisions/trial.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
 const buildCpuShares = 128;
@@ -34,11 +35,12 @@ export function commitJobOf(
     constraints.length === 0
       ? undefined
       : chooseBuildNode(queries.all('node'), { project, constraints });
+  const again = place.isUpload === true ? 'flotilla deploy' : `flotilla git sync ${project}`;
   if (builder === null)
     throw new AppError({
       code: 'DAEMON_GIT_FAILED',
       message: `no ready node meets the constraints for builds: ${constraints.join(', ')}`,
-      hint: `start such a node, or change --build-constraint; then: flotilla ${place.isUpload === true ? 'deploy' : `git sync ${project}`}`,
+      hint: `start such a node, or change --build-constraint; then: ${again}`,
     });
   const isHere = builder === undefined || builder.id === nodeId;
   return {
@@ -50,6 +52,8 @@ export function commitJobOf(
     testService: settings.testService || null,
     testHasEgress: settings.testHasEgress,
     pushesImages: settings.pushesImages === true,
+    // Only a repository from before version 0.6 lacks the setting, and its pushes have no trial.
+    trialMs: settings.trialMs ?? (place.isUpload === true ? usualTrialMs : 0),
     buildLimits: buildLimitsOf(settings, isHere ? machineOf(engine) : otherMachine),
     buildNode: builder && { id: builder.id, hostname: builder.hostname },
     variables: variablesOf(queries, { project }),

@@ -9,7 +9,7 @@ import { isPermitted } from '../../model/confine/permits.ts';
 import { pauseRecords, runAfterUpdate, type SettingsChange } from '../../model/git.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { parseGitUrl } from '../../model/git-urls.ts';
-import { clusterGap } from '../../model/node-version.ts';
+import { clusterGap, warningOf } from '../../model/node-version.ts';
 import type { Caller } from '../caller.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
@@ -28,6 +28,7 @@ import { statusTargetOf } from './statuses/git-hosts.ts';
 import { newWebhookSecret } from './webhooks.ts';
 import { editAppOptions } from '../revisions/app-options.ts';
 import { editVariables, type VariablesEdit } from '../revisions/variables.ts';
+import { usualTrialMs } from '../../model/revisions/trial.ts';
 
 const sourcesMax = 100;
 const settingsBytesMax = 256 * 1024;
@@ -64,6 +65,8 @@ export async function putSource(
   checkValues(body);
   checkStatusUrl(context, { project, body, user });
   checkTags(context, body);
+  const gap = body.trialMs ? clusterGap(queries.all('node'), 'trials') : null;
+  if (gap !== null) warn(`DAEMON_NODE_OUTDATED: ${warningOf(gap)}`);
   const isSsh = remote.value.kind === 'ssh';
   if (body.token && remote.value.kind !== 'http') throw badRequest('a token needs an http or https URL');
   if (body.sshKey && !isSsh) throw badRequest('a deploy key needs an ssh URL');
@@ -85,7 +88,7 @@ export async function putSource(
     const present = table.get(sourceRecords, project);
     if (isUpdate) found(present, project);
     else checkNew(project, present !== null, queries.records(sourceRecords).length);
-    // A new repository goes on with the files and profiles that `flotilla deploy` was given.
+    // A new repository goes on with the settings that `flotilla deploy` was given.
     const chosen = isUpdate ? undefined : table.get(uploadRecords, project)?.settings;
     const source = {
       ...changed(present, { ...chosen, ...added }),
@@ -189,6 +192,7 @@ export function checkFiles(files: readonly string[] = []): void {
 
 const triggerKeys: readonly string[] = [
   'pollMs',
+  'trialMs',
   'hasWebhook',
   'webhookSecret',
   'previews',
@@ -234,6 +238,7 @@ function changed(
 ): Omit<StoredSource, 'id'> {
   const old: GitSettings = before?.settings ?? {
     pollMs: 60_000,
+    trialMs: usualTrialMs,
     skipsOverride: true,
     testHasEgress: false,
     reportsStatus: true,

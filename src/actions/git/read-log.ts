@@ -40,6 +40,7 @@ export async function* readLog(
     };
     position = next;
     for (const text of lines) yield { kind: 'line', text };
+    if (run.hasFailedTrial === true) yield* linesOfTrial(queries, project, run);
     if (!follow || isFinished(run)) return yield { kind: 'run', run };
     if (!store.leadership().isLeader)
       throw new AppError({
@@ -49,4 +50,20 @@ export async function* readLog(
       });
     await clock.sleep(followMs, signal);
   }
+}
+
+/** What has happened after the end of a run whose version has failed its trial. */
+function linesOfTrial(
+  queries: ManagerContext['queries'],
+  project: string,
+  run: GitRun,
+): { kind: 'line'; text: string }[] {
+  const { error } =
+    queries
+      .all('revision')
+      .find(
+        (one) =>
+          one.projectName === project && one.commit === run.commit && one.deployment?.run === run.number,
+      )?.deployment ?? {};
+  return `error: ${error?.message ?? run.message}`.split('\n').map((text) => ({ kind: 'line', text }));
 }

@@ -49,7 +49,14 @@ export function gitSourceIn(table: Pick<RecordTable, 'get'>, project: string): S
   const source = table.get(sourceRecords, parentInName(project) ?? '');
   if (source === null || preview.isRemoving) return null;
   // The watcher of the previews looks for the commits of all branches at once.
-  const own = { branch: preview.branch, tags: '', pollMs: 0, hasWebhook: true, pushesImages: false };
+  const own = {
+    branch: preview.branch,
+    tags: '',
+    pollMs: 0,
+    hasWebhook: true,
+    pushesImages: false,
+    trialMs: 0,
+  };
   return { ...source, id: preview.id, settings: { ...source.settings, ...own } };
 }
 

@@ -36,6 +36,7 @@ import {
 import { getFiles, type RunFiles } from './run-files.ts';
 import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
+import { humanDuration } from '../../base/units.ts';
 
 export type GitParts = Context & { readonly manager: ManagerParts };
 
@@ -126,6 +127,11 @@ export class CommitRun {
     if (isFinished(this.#run())) return;
     const ended = await this.#attempt().catch((error: unknown) => this.#endAfter(error));
     if (this.#term.aborted) return;
+    const trial = ended.state === 'deployed' ? this.#presentRelease()?.trial : undefined;
+    if (trial !== undefined)
+      this.log.add(
+        `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if this version fails, it is taken back`,
+      );
     await this.#tidyImages();
     await this.#store({ ending: undefined, ...ended, endedMs: clock.nowMs() });
     if (ended.state !== 'deployed' && ended.state !== 'failed') return;

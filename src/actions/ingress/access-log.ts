@@ -27,7 +27,7 @@ const linesPerStep = 1_000;
 export async function entriesOfCluster(
   { queries, node }: Context,
   wanted: Wanted,
-  caller: Caller,
+  caller: Pick<Caller, 'signal' | 'warn' | 'user'>,
 ): Promise<AsyncGenerator<AccessEntry, void, undefined>> {
   if (!hasRoute(queries.routed(), wanted))
     caller.warn('INGRESS_NO_ROUTE: no route matches at present; `flotilla ingress ls` lists them');

@@ -12,6 +12,8 @@ export function logOfPush(queries: Queries, project: string, number: number): st
   const run = queries
     .record(runRecords, project)
     ?.value.find((one) => one.number === revision?.run && one.commit === revision.commit);
+  // What has happened after the run is in the log of the revision.
+  if (run?.hasFailedTrial === true) return null;
   return (run && queries.record(logRecords, logKey(project, run))?.value.split('\n')) ?? null;
 }
 

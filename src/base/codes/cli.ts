@@ -13,8 +13,7 @@ export const cliCodes = {
   CLI_PROFILE_INACTIVE: 'The services of inactive profiles keep running after `compose stop`.',
   CLI_NO_SUCH_OBJECT: 'No object has that name.',
   CLI_NO_PORT: "The port of the container is not published, or a port of this machine can't be used.",
-  CLI_CHECKOUT:
-    "`flotilla deploy` can't read the directory, or the directory lacks files of its commit.",
+  CLI_CHECKOUT: "The directory to deploy can't be read, or lacks files of its commit.",
   CLI_CONTEXT: 'The context does not exist or is in use, or its address is not valid.',
   CLI_REMOTE: "The daemon of another machine can't be reached, or the connection to it was lost.",
   CLI_REMOTE_MOUNT: 'A mount names files of the project, which the node of its container does not get.',

@@ -96,6 +96,7 @@ export const clusterCodes = {
     'A rollback has restored a one-off service, such as a migration, without running it (warning).',
   CLUSTER_PARTLY_DEPLOYED:
     'A deployment has failed, and some services stay on the new version (warning).',
+  CLUSTER_TRIAL_FAILED: 'A version has failed in the minutes after its deployment, and is taken back.',
   CLUSTER_RELEASE_CANCELLED:
     'An atomic deployment was cancelled, and its services return to the previous revision.',
   CLUSTER_SETTINGS_UNFIT:

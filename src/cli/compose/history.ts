@@ -84,7 +84,8 @@ function changeTexts({ number, changes }: Revision, isOldest: boolean): readonly
   return [number === 1 ? 'first deployment' : 'oldest revision'];
 }
 
-function resultTexts({ result, failedService, changes }: Revision): string[] {
+function resultTexts({ result, failedService, changes, trialEndsMs }: Revision): string[] {
+  if (trialEndsMs !== undefined) return ['it is on trial'];
   if (result === 'running') return ['its deployment is still running'];
   if (result === 'interrupted') return ['its deployment was interrupted by another command'];
   if (result !== 'failed' || changes.includes(updateFailedText)) return [];

@@ -21,6 +21,10 @@ export function addUp(program: Command, flags: () => ComposeFlags, context: CliC
     .option('--wait', 'Wait for services to be running|healthy. Implies detached mode.')
     .option('--atomic', 'If one service fails, return all to the previous revision. Implies --wait')
     .option(
+      '--trial <duration>',
+      'Also return if the new version fails within this time. Implies --atomic',
+    )
+    .option(
       '--wait-timeout <seconds>',
       'Maximum duration in seconds to wait for the project to be running|healthy',
     )

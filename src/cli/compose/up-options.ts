@@ -3,6 +3,7 @@ import type { CliContext } from '../context.ts';
 import type { ComposeFlags } from './flags.ts';
 import { optionKey } from '../option-key.ts';
 import { scaleFlag, secondsFlag, text, textList, usage, wordOf } from './options.ts';
+import { trialMsOf } from '../trial-flag.ts';
 
 /** The options of `compose up` and `create`. */
 export type UpOptions = {
@@ -50,11 +51,11 @@ export function parseUpOptions(
   services: readonly string[],
   given: Options,
 ): UpOptions {
-  if (given['atomic'] === true && given['start'] === false)
-    throw usage('--atomic and --no-start are incompatible');
+  const isAtomic = given['atomic'] === true || given['trial'] !== undefined;
+  if (isAtomic && given['start'] === false) throw usage('--atomic and --no-start are incompatible');
   const options: Options = {
     ...given,
-    ...(given['atomic'] === true ? { wait: true } : {}),
+    ...(isAtomic ? { atomic: true, wait: true } : {}),
     ...otherPolicies.get(given['pull']),
   };
   refuseConflicts(flags, options);
@@ -158,6 +159,7 @@ function deploymentOptions(
     noStart: options['start'] === false,
     ...(options['rerun'] === false ? { noRerun: true } : {}),
     ...(options['atomic'] === true ? { isAtomic: true } : {}),
+    ...(options['trial'] === undefined ? {} : { trialMs: trialMsOf(options) ?? 0 }),
     stopGraceMs: secondsFlag('--timeout', options['timeout']),
     pull: pull ?? 'policy',
   };

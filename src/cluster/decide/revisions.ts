@@ -17,6 +17,7 @@ import {
   get,
   revisionsOfProject,
   servicesOfProject,
+  tasksOfService,
   type View,
 } from '../state/view.ts';
 import { withoutLogins } from '../lower/logins.ts';
@@ -26,6 +27,7 @@ import { stableText } from './stable-text.ts';
 import type { KeptSource } from '../../model/revisions/revision-source.ts';
 import { recordOf } from '../state/records.ts';
 import { checkSourceSize, forgetSources, keepSource, keepTypedFiles } from './revisions/kept-source.ts';
+import { isCrashing } from '../../model/problems/crashing.ts';
 
 /** The number of revisions that are kept for each application. */
 export const revisionsMax = 10;
@@ -130,8 +132,10 @@ function newRecord(
   const upload = commit === undefined ? origin?.deployment?.upload : run?.upload?.of;
   const user = run?.user ?? request?.user;
   const goal = options.noStart ? 'created' : (request?.goal ?? 'started');
+  const failingBefore = failingServicesOf(view, project.name);
   return {
     result: 'running',
+    ...(failingBefore.length === 0 ? {} : { failingBefore }),
     ...(user === undefined ? {} : { user }),
     ...(subject === undefined ? {} : { subject }),
     ...(author === undefined ? {} : { author }),
@@ -144,6 +148,18 @@ function newRecord(
       ? {}
       : { awaited: { goal, services: deployed, fromRevision: view.revision } }),
   };
+}
+
+/** The services that are crashing or unhealthy in the last revision that has not failed. */
+function failingServicesOf(view: View, projectName: string): string[] {
+  const failing = servicesOfProject(view, projectName)
+    .flatMap((one) => (one.run === undefined ? tasksOfService(view, one.id) : []))
+    .filter((task) => task.status.health === 'unhealthy' || isCrashing(task, view.timeMs));
+  const working = revisionsOfProject(view, projectName).find((one) => !hasFailed(one));
+  if (failing.length === 0 || working === undefined) return [];
+  const versions = versionsOf(view, working);
+  const own = failing.filter((task) => task.specHash === versions[task.serviceName]?.specHash);
+  return [...new Set(own.map((task) => task.serviceName))];
 }
 
 /** Whether both are pushes, or commands of one user. A revision that was adopted or has no record is nobody's. */

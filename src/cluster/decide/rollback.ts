@@ -27,6 +27,7 @@ import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 import { copiedFilesOf } from './revisions/kept-source.ts';
 import { filesAfterMove } from './revisions/rollback-files.ts';
+import { runningTrial } from './releases/running-trial.ts';
 
 export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
@@ -201,13 +202,17 @@ export function revisionProject(view: View, projectName: string, number: number)
   };
 }
 
-type ShownRecord = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered'>;
+type ShownRecord = Omit<
+  DeploymentRecord,
+  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore'
+>;
 
 export type RevisionSummary = ShownRecord & {
   readonly number: number;
   readonly deployedMs: number;
   readonly isPresent: boolean;
   readonly commit?: string;
+  readonly trialEndsMs?: number;
   readonly hasNewCode?: boolean;
   readonly newSettings?: readonly string[];
   /** The differences from the previous revision: `web: image: web:1 → web:2`. */
@@ -223,10 +228,12 @@ export function summarizeRevisions(
   const reader = { isViewer, secrets: secretValuesOf(view, projectName) };
   const revisions = revisionsOfProject(view, projectName);
   const present = presentRevision(view, projectName);
+  const trialEndsMs = runningTrial(view, projectName, view.timeMs)?.trial.endsMs;
   return revisions.map((revision, index) => ({
     number: revision.number,
     deployedMs: deployedMsOf(revision),
     isPresent: revision === present,
+    ...(index === 0 && trialEndsMs !== undefined && { trialEndsMs }),
     ...shownRecord(revision),
     ...newsOf(
       view,
@@ -279,6 +286,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     startedMs: _startedMs,
     log: _log,
     undelivered: _undelivered,
+    failingBefore: _failingBefore,
     error: _error,
     ...shown
   } = revision.deployment ?? {};

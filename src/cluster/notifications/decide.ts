@@ -9,8 +9,15 @@ import { type ClusterProblem, subjectText } from '../../model/problems/problem.t
 import { recordOf } from '../state/records.ts';
 import type { View } from '../state/view.ts';
 import { routedServices } from '../view/ingress.ts';
-import { decideReleases, isLeftByFailure, onlyRepeatsResult } from './releases.ts';
+import {
+  decideReleases,
+  isFailedTrial,
+  isLeftByFailure,
+  onlyRepeatsResult,
+  outputOfTrial,
+} from './releases.ts';
 import { calmMsMax, type Sightings } from './sightings.ts';
+import { runningTrial } from '../decide/releases/running-trial.ts';
 
 export type Round = {
   readonly view: View;
@@ -27,6 +34,8 @@ type Told = Outbox['told'][number];
 const holdMs = 30_000;
 /** Visitors feel the problems of a route, which usually appear only after requests have failed for a while. */
 const visitorsHoldMs = 20_000;
+/** How long an alarm waits for the verdict of a trial. */
+const trialHoldMs = 60_000;
 /** What is due within this time goes out in the same message. */
 const togetherMs = 10_000;
 /** A problem that returns within this time after its end is flapping. */
@@ -117,6 +126,7 @@ function begunProblems(
     if (problem.causeEndedMs !== undefined) return false;
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
     if (severity === 'warning' && onlyRepeatsResult(problem) && isOfRelease(problem)) return false;
+    if (awaitsTrial(view, problem, nowMs) && lastedMsOf(id) < trialHoldMs) return false;
     const known = openNotice(id);
     if (known === undefined || (known.severity === 'warning' && severity === 'critical')) return true;
     // Each push that fails is news, although the problem of the last one is still open.
@@ -131,14 +141,24 @@ function begunProblems(
   const effectsOf = (id: string): ClusterProblem[] =>
     (effects.get(id) ?? []).flatMap((one) => [one, ...effectsOf(one.id)]);
   const leftMsOf = (problem: ClusterProblem): number =>
-    isOfRelease(problem)
+    isOfRelease(problem) || isFailedTrial(problem)
       ? 0
       : (problem.subject.type === 'route' ? visitorsHoldMs : holdMs) - lastedMsOf(problem.id);
   let room = toldMax - told.size;
   // A cause that is found late must not delay the news of its effects.
   return dueTogether(news, (one) => Math.min(...[one, ...effectsOf(one.id)].map(leftMsOf)))
     .filter(({ id }) => told.has(id) || room-- > 0)
-    .map((one) => noticeOf(one, effectsOf(one.id)));
+    .map((one) => ({ ...noticeOf(one, effectsOf(one.id)), ...outputOfTrial(view, one) }));
+}
+
+/** Whether a trial is about to judge the containers of this problem. Its verdict is then the one message. */
+function awaitsTrial(
+  view: View,
+  { kind, revision, projectName }: ClusterProblem,
+  nowMs: number,
+): boolean {
+  const isOfVersion = revision !== undefined && (kind === 'crash-loop' || kind === 'unhealthy');
+  return isOfVersion && runningTrial(view, projectName ?? '', nowMs) !== null;
 }
 
 /** Each time that a problem returns, it has to stay away four times as long before it counts as resolved. */
@@ -180,6 +200,6 @@ function noticeOf(problem: ClusterProblem, effects: readonly ClusterProblem[]): 
   };
 }
 
-function resolved({ fix: _fix, affects: _affects, ...notice }: Notice): Notice {
+function resolved({ fix: _fix, affects: _affects, output: _output, ...notice }: Notice): Notice {
   return { ...notice, event: 'resolved' };
 }

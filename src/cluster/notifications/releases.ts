@@ -8,6 +8,8 @@ import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
 import { maskAllValues } from '../decide/revisions/hidden-secrets.ts';
 import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
+import { lastFailureOf } from '../decide/releases/release-outcome.ts';
+import type { ObjectError } from '../../model/task-object.ts';
 
 /** With these limits, a notice fits into the shortest kind of message. */
 const causeLengthMax = 400;
@@ -69,17 +71,41 @@ function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
     sinceMs: nowMs,
     text: `revision ${number}${source} ${outcome}${rollback}`,
   };
-  const error = deployment?.error;
-  if (error === undefined) return notice;
-  const message = maskAllValues(view, revision, error.message);
-  const { cause, details } = causeAndDetails({ ...error, message });
-  const output = details.slice(-outputLinesMax).map((line) => shorten(line.trim(), lineLengthMax));
+  if (deployment?.error === undefined) return notice;
+  const { cause, output } = quotedError(view, revision, deployment.error);
   return {
     ...notice,
     text: `${notice.text}: ${shorten(cause, causeLengthMax)}`,
     ...(output.length === 0 ? {} : { output }),
     fix: `correct what \`flotilla compose -p ${projectName} history ${number}\` shows, and deploy again`,
   };
+}
+
+function quotedError(
+  view: View,
+  revision: RevisionObject,
+  error: ObjectError,
+): { readonly cause: string; readonly output: string[] } {
+  const message = maskAllValues(view, revision, error.message);
+  const { cause, details } = causeAndDetails({ ...error, message });
+  return {
+    cause,
+    output: details.slice(-outputLinesMax).map((line) => shorten(line.trim(), lineLengthMax)),
+  };
+}
+
+/** Whether a problem says that a trial has failed. The notice of its revision has said "deployed" by then. */
+export function isFailedTrial({ kind, revision }: ClusterProblem): boolean {
+  return kind === 'release-failed' && revision !== undefined;
+}
+
+/** The last lines of the container that has failed a trial; none for any other problem. */
+export function outputOfTrial(view: View, problem: ClusterProblem): Pick<Notice, 'output'> {
+  const projectName = problem.projectName ?? '';
+  const failure = isFailedTrial(problem) ? lastFailureOf(view, projectName) : undefined;
+  const revision = revisionsOfProject(view, projectName).find((one) => one.number === problem.revision);
+  const output = failure && revision ? quotedError(view, revision, failure.error).output : [];
+  return output.length === 0 ? {} : { output };
 }
 
 /** Whether a problem is what the last deployment has left when it failed. */
@@ -96,6 +122,9 @@ export function isLeftByFailure(view: View, problem: ClusterProblem): boolean {
 }
 
 /** Whether a problem only says that a deployment has failed, as the notice of its revision does. */
-export function onlyRepeatsResult({ kind }: ClusterProblem): boolean {
-  return ['release-failed', 'update-rolled-back', 'update-paused'].includes(kind);
+export function onlyRepeatsResult(problem: ClusterProblem): boolean {
+  return (
+    ['release-failed', 'update-rolled-back', 'update-paused'].includes(problem.kind) &&
+    !isFailedTrial(problem)
+  );
 }

@@ -43,7 +43,7 @@ export function outageOf(
   });
 }
 
-function outagesOf(view: View, projectName: string, isOfCopy: boolean): Outage[] {
+export function outagesOf(view: View, projectName: string, isOfCopy: boolean): Outage[] {
   const absent = allOf(view, 'node').filter(
     (one) => one.status === 'down' || one.lastOutage !== undefined,
   );

@@ -118,7 +118,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   const isShown = ({ projectName = '' }: Finding): boolean => !isRehearsal(facts.view, projectName);
   const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
   const byId = new Map(withRecovery(facts, found).map(problemOf));
-  const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts.view, one));
+  const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts, one));
   return withSilences(facts, withReboots(facts, withEndedCauses(facts, explained, before))).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );

@@ -106,7 +106,7 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
         fix:
           startOfDependency(view, service) ??
           (symptom === 'unanswered'
-            ? orRestart(correction, restartService(service.projectName, service.name))
+            ? orRestart(correction, restartService(service.projectName, service.name), service)
             : correction),
       };
     }

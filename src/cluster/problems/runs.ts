@@ -186,7 +186,8 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
     const last = lastTried(runs.filter((one) => one.upload === undefined || one.state === 'deployed'));
     const release = releaseOf(view, projectName);
     // A failed release is a problem of its own.
-    const isListed = release?.state === 'failed' && release.id === last?.releaseId;
+    const isListed =
+      last?.hasFailedTrial === true || (release?.state === 'failed' && release.id === last?.releaseId);
     // The release of the next run ends that problem, and the old failure must not come back as news.
     const isReplaced = last?.releaseId !== undefined && !runs.every(isFinished);
     const correction = `correct what \`flotilla git logs ${projectName}\` shows`;

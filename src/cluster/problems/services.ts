@@ -25,9 +25,11 @@ import {
 import { apartMsMax } from './causes.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId, reconnectAdvice, witnessOf } from './nodes.ts';
-import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
+import { lastFailureOf, releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
 import { nodeWithRoomFor } from '../decide/members/lost-nodes.ts';
+import type { FailedTrial, ReleaseFailure } from '../../model/revisions/release.ts';
+import { restartPolicyOf } from '../restart.ts';
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
@@ -129,7 +131,7 @@ function fixOfFailure(
   if (kind === 'not-started') return correction;
   return (
     startOfDependency(view, service) ??
-    (kind === 'unhealthy' ? orRestart(correction, restart) : correction)
+    (kind === 'unhealthy' ? orRestart(correction, restart, service) : correction)
   );
 }
 
@@ -152,8 +154,16 @@ export function startOfDependency(
 }
 
 /** A program that hangs needs a restart, because a deployment of the same files replaces no container. */
-export function orRestart(correction: string, restart: FixAction): Fix {
-  return advice`${correction}; if it only hangs: \`${restart}\``;
+export function orRestart(
+  correction: string,
+  restart: FixAction,
+  { spec, projectName }: ServiceObject,
+): Fix {
+  const policy =
+    isStandalone(projectName) || restartPolicyOf(spec).endsUnhealthy
+      ? ''
+      : ' (with a health check, `deploy.restart_policy` does that by itself)';
+  return advice`${correction}; if it only hangs: \`${restart}\`${policy}`;
 }
 
 function isBroken(failure: Failure | null): boolean {
@@ -301,9 +311,10 @@ function isDeployedSince(
 
 /** A failed release is a problem until the next deployment or rollback. */
 export function* failedReleases({ view }: Facts): Iterable<Finding> {
-  for (const { name, release } of allOf(view, 'project')) {
-    if (release?.state !== 'failed' || release.failure === undefined) continue;
-    const { error, failedMs, held, returnedTo } = release.failure;
+  for (const { name } of allOf(view, 'project')) {
+    const failure = lastFailureOf(view, name);
+    if (failure === undefined) continue;
+    const { error, failedMs, held, returnedTo, trial } = failure;
     const staying = Object.keys(held).join(', ');
     if (error.code === 'CLUSTER_RELEASE_CANCELLED' && staying === '') continue;
     const outcome =
@@ -319,11 +330,21 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
       subject: { type: 'application', name },
       projectName: name,
       sinceMs: failedMs,
-      cause: `the last deployment of ${name} has failed, and ${outcome}`,
-      detail: error.message.split('\n')[0],
-      fix: releaseAdvice(view, name, release.failure),
+      ...(trial === undefined
+        ? {
+            cause: `the last deployment of ${name} has failed, and ${outcome}`,
+            detail: error.message.split('\n')[0],
+          }
+        : { cause: trialText(trial, failure), revision: trial.revision }),
+      fix: releaseAdvice(view, name, failure),
     };
   }
+}
+
+function trialText({ revision, evidence }: FailedTrial, { held, returnedTo }: ReleaseFailure): string {
+  const staying = Object.entries(held).map(([name, why]) => `${name} can't return, because ${why}`);
+  const outcome = staying.join('; ') || `the application has returned to revision ${returnedTo}`;
+  return `revision ${revision} has failed its trial: ${evidence}; ${outcome}`;
 }
 
 export function whyHint(view: View, service: ServiceObject): string {

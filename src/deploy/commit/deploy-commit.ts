@@ -157,7 +157,7 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
 }
 
 async function* rollOut(
-  { projectName: project, commit, pushesImages }: CommitJob,
+  { projectName: project, commit, pushesImages, trialMs }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -180,7 +180,12 @@ async function* rollOut(
     const complete = (one: Deployment): Deployment => ({ ...one, commit });
     yield* deployLoaded(
       built,
-      { ...options, deployment: { removeOrphans: true, isAtomic: true }, complete, goal: 'healthy' },
+      {
+        ...options,
+        deployment: { removeOrphans: true, isAtomic: true, trialMs },
+        complete,
+        goal: 'healthy',
+      },
       client,
     );
   } catch (error) {

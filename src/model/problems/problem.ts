@@ -20,7 +20,8 @@ export type ClusterProblem = ValueOf<typeof problemShape>;
 export const problemShape = named(
   'Problem',
   'Something that is wrong now. `id` stays the same while it lasts. `cause` and `fix` have only names and figures; ' +
-    '`detail` can quote other programs. `causedBy`: the ID of the problem that this one follows from. No receiver is ' +
+    '`detail` can quote other programs. `causedBy`: the ID of the problem that this one follows from. ' +
+    '`revision`: the one that it began with. No receiver is ' +
     'told about it if somebody has caused it on purpose (`isPlanned`), or until `silencedUntilMs`. Later versions ' +
     'may have further kinds, and further types of subjects.',
   object({
@@ -38,6 +39,7 @@ export const problemShape = named(
     fix: text,
     actions: optional(listOf(fixActionShape)),
     causedBy: optional(text),
+    revision: optional(number),
     /** When the problem ended that this one has followed from. No receiver is told unless it fails anew. */
     causeEndedMs: optional(number),
     isPlanned: optional(flag),

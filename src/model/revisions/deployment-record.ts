@@ -29,6 +29,8 @@ export type DeploymentRecord = {
   readonly undelivered?: readonly string[];
   /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */
   readonly adoptedFrom?: readonly string[];
+  /** The services that were crashing or unhealthy before it. */
+  readonly failingBefore?: readonly string[];
   readonly failedService?: string;
   /** Why it has failed: a line with the cause, and below it the last output of the containers that have failed. */
   readonly error?: ObjectError;

@@ -1,4 +1,5 @@
 import type { ObjectError } from '../task-object.ts';
+import type { Trial } from './trial.ts';
 
 /** A deployment that succeeds or fails as a whole. An application keeps its last one. */
 export type Release = {
@@ -24,7 +25,10 @@ export type Release = {
   readonly updating: readonly string[];
   /** Whether it waits for a container with a long grace period to stop, and when that has last begun or ended. */
   readonly slowStop?: { readonly isUnderWay: boolean; readonly changedMs: number };
+  readonly trial?: Trial;
   readonly failure?: ReleaseFailure;
+  /** The failed trial whose return it completes: see `awaitsSettings`. */
+  readonly completes?: ReleaseFailure;
 };
 
 export type ReleaseFailure = {
@@ -40,7 +44,27 @@ export type ReleaseFailure = {
   readonly returned: readonly string[];
   /** Service → why it stays on the new version. */
   readonly held: Readonly<Record<string, string>>;
+  readonly trial?: FailedTrial;
 };
+
+export type FailedTrial = {
+  readonly revision: number;
+  /** Only names and figures. */
+  readonly evidence: string;
+  /** The services whose problems it explains. */
+  readonly services: readonly string[];
+  /** The bad version came with new settings, which the previous revision lacks. */
+  readonly lacksSettings: boolean;
+};
+
+/** Whether the services of a failed trial have returned to the former code, and still have to get the present settings. */
+export function awaitsSettings({ state, failure }: Release): boolean {
+  return (
+    state === 'failed' &&
+    failure?.trial?.lacksSettings === true &&
+    Object.keys(failure.held).length === 0
+  );
+}
 
 /** How long a release may wait without another container becoming ready. */
 export const releaseStallMsMax: number = 15 * 60_000;

@@ -115,9 +115,9 @@ test("a link does not lead to the server's files", async () => {
   const outside = join(world.project({ 'db.conf': 'private' }), 'db.conf');
   rmSync(join(pipeline, 'db.conf'));
   symlinkSync(outside, join(pipeline, 'db.conf'));
-  const { code, stderr } = await world.run(['deploy'], asPipeline());
-  expect([code, stderr]).toEqual([1, expect.stringContaining('lead out of the project')]);
-  expect(await ok('compose -p shop exec -T db cat /db.conf')).toBe('small');
+  writeFileSync(join(pipeline, 'version'), 'two');
+  expect((await world.ok(['deploy'], asPipeline())).stderr).toContain('lead out of the project');
+  expect(await ok('compose -p shop exec -T db find /db.conf -type f')).toBe('');
   execFileSync('git', ['checkout', '-q', '.'], { cwd: pipeline });
 }, 180_000);
 

@@ -5,6 +5,7 @@ import type { Failure, World } from '../world.ts';
 import { messagesOf } from './messages.ts';
 import { type Ran, Stage } from './stage.ts';
 import { type Act, longStopMs, type Step, type Story } from './story.ts';
+import { playTrial } from './trial.ts';
 
 /** `results`: a line for each step, with its results and what runs afterwards. */
 export type Play = { readonly world: World; readonly results: readonly string[] };
@@ -46,7 +47,7 @@ export async function judge(story: Story): Promise<Verdict> {
 }
 
 async function play(
-  { replicas, steps }: Story,
+  { replicas, steps, trial }: Story,
   {
     nodeCount,
     shiftMs,
@@ -72,6 +73,11 @@ async function play(
       `${ended.join(', ')}; revision ${present}; ${[...new Set(stage.servers())].join(', ')}`,
     );
     world.note(`= ${results.at(-1)}`);
+  }
+  // A shifted play only has to explain a tie between the earlier steps.
+  if (world.failure === null && shiftMs === 0) {
+    const result = await playTrial(stage, trial, messages);
+    if (world.failure === null) results.push(result);
   }
   return { world, results };
 }

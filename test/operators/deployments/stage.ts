@@ -169,6 +169,6 @@ export class Stage extends Cluster {
   }
 }
 
-function serviceOf(labels: Readonly<Record<string, string>>): string {
+export function serviceOf(labels: Readonly<Record<string, string>>): string {
   return labels['com.docker.compose.service'] ?? '';
 }

@@ -25,7 +25,34 @@ export type Step = {
   readonly onTop?: { readonly act: Act; readonly afterMs: number };
 };
 
-export type Story = { readonly replicas: number; readonly steps: readonly Step[] };
+const flaws = ['crashes', 'hangs', 'errors'] as const;
+const faults = [
+  'stopped database',
+  'crashed database',
+  'lost node',
+  'maintenance',
+  'new leader',
+  'one crash',
+  'bad client',
+] as const;
+
+/** A version whose web server shows its `flaw` after `afterMs`, and a `fault` that is not the version's. */
+export type TrialStory = {
+  readonly flaw: (typeof flaws)[number] | 'none';
+  readonly afterMs: number;
+  readonly hasNewKey: boolean;
+  readonly fault: (typeof faults)[number] | 'newer deployment' | 'none';
+  readonly faultAfterMs: number;
+  readonly faultMs: number;
+  /** What even a good web server does without its database. */
+  readonly withoutDatabase: (typeof flaws)[number];
+};
+
+export type Story = {
+  readonly replicas: number;
+  readonly steps: readonly Step[];
+  readonly trial: TrialStory;
+};
 
 /** Longer than a deployment waits for progress, and shorter than the worker's grace period. */
 export const longStopMs = 16 * 60_000;
@@ -45,7 +72,37 @@ export function storyOf(seed: number): Story {
     if (random.float() > 0.3) return { act };
     return { act, onTop: { act: actOf(random), afterMs: between(random, 400, 6_000) } };
   });
-  return { replicas: pick(random, [1, 1, 2]), steps: [{ act: first }, ...later] };
+  return {
+    replicas: pick(random, [1, 1, 2]),
+    steps: [{ act: first }, ...later],
+    trial: trialOf(random),
+  };
+}
+
+function trialOf(random: Random): TrialStory {
+  const flaw = random.float() < 0.5 ? 'none' : pick(random, flaws);
+  // Nothing tells a hang during a disturbance from one that the disturbance has caused.
+  const disturbances = flaw === 'hangs' ? [] : (['stopped database', 'maintenance'] as const);
+  const beside = [
+    'none',
+    'none',
+    'new leader',
+    'bad client',
+    'newer deployment',
+    ...disturbances,
+  ] as const;
+  return {
+    flaw,
+    afterMs: pick(random, [10_000, 10_000, between(random, 10_000, 40_000), 40_000]),
+    hasNewKey: random.float() < 0.2,
+    fault:
+      flaw === 'none'
+        ? pick(random, [...faults, 'stopped database', 'lost node'])
+        : pick(random, beside),
+    faultAfterMs: between(random, 1_500, 14_000),
+    faultMs: pick(random, [3_000, 15_000, 45_000]),
+    withoutDatabase: flaw === 'none' ? pick(random, flaws) : flaw,
+  };
 }
 
 function actOf(random: Random): Act {

@@ -40,7 +40,7 @@ export function descriptionOf(run: GitRun): string {
   const texts = {
     running: 'is deploying this commit',
     deployed: 'has deployed this commit',
-    failed: 'has failed',
+    failed: run.hasFailedTrial === true ? 'was deployed, and has then failed its trial' : 'has failed',
     stopped: `was ${stateText(run)}`,
   };
   return `Run ${run.number} ${texts[stateOf(run)]}`;

@@ -19,6 +19,7 @@ import { checkApplicationName, checkFiles, checkSettingsSize } from '../put-sour
 import { readLog } from '../read-log.ts';
 import { requestRun, sourceRecords, uploadRecords } from '../records.ts';
 import { type Sender, senderKey } from './senders.ts';
+import { usualTrialMs } from '../../../model/revisions/trial.ts';
 
 type Input = { readonly project: string; readonly id: string; readonly body: UploadRequest };
 
@@ -104,14 +105,14 @@ function originOf({ id, body: { groups, head } }: Input): Omit<RunRequest, 'trig
   };
 }
 
-/** Remembers the compose files and profiles for the next upload. A repository's own choice holds for uploads, too. */
+/** Remembers the compose files, the profiles and the trial for the next upload. A repository shares its own with uploads. */
 function storeChoice(table: RecordTable, { project, body }: Input, newId: string): void {
-  const repository = table.get(sourceRecords, project)?.settings;
+  const repository = table.get(sourceRecords, project);
   const flags = { files: '--file', profiles: '--profile' } as const;
   for (const key of ['files', 'profiles'] as const) {
     const given = body[key];
-    if (repository === undefined || given === undefined) continue;
-    if (JSON.stringify(given) === JSON.stringify(repository[key] ?? [])) continue;
+    if (repository === null || given === undefined) continue;
+    if (JSON.stringify(given) === JSON.stringify(repository.settings[key] ?? [])) continue;
     const words = given.map((one) => `${flags[key]} ${shellWord(one)}`).join(' ');
     throw badRequest(
       `the repository of ${project} deploys other ${key}, so the next push would undo ${flags[key]}`,
@@ -119,10 +120,16 @@ function storeChoice(table: RecordTable, { project, body }: Input, newId: string
     );
   }
   const { id, settings } = table.get(uploadRecords, project) ?? { id: newId, settings: undefined };
-  const { files = settings?.files, profiles = settings?.profiles } = body;
-  const source = { id, settings: { files, profiles, skipsOverride: true } };
+  const {
+    files = settings?.files,
+    profiles = settings?.profiles,
+    trialMs = settings?.trialMs ?? usualTrialMs,
+  } = body;
+  const source = { id, settings: { files, profiles, trialMs, skipsOverride: true } };
   checkSettingsSize(source);
   table.put(uploadRecords, project, source);
+  if (repository !== null && body.trialMs !== undefined)
+    table.put(sourceRecords, project, { ...repository, settings: { ...repository.settings, trialMs } });
 }
 
 function endOf(context: ManagerContext, project: string, run: GitRun): UploadEvent {

@@ -17,6 +17,7 @@ import { plainLine } from '../../print/plain-text.ts';
 import { allLogins } from '../../registry-logins.ts';
 import { failureText } from '../git/run-end.ts';
 import { followRun, type RunEnd } from './follow-run.ts';
+import { trialFlag, trialMsOf } from '../../trial-flag.ts';
 
 /** Variables, the permits of the files and those of a build may each be missing in turn. */
 const attemptsMax = 5;
@@ -30,6 +31,7 @@ export const deployCommand: Definition = defineCommand('deploy', deploy, (comman
       .option('-f, --file <path>', "Compose files; '': the usual ones", collectText)
       .option('--profile <name>', "Profiles to enable; '': none", collectText)
       .option('--env-file <file>', "First store this file's variables, as `env set` does", collectText)
+      .option(...trialFlag)
       .option('--grant', 'Give the application the permits that it lacks (admins only)'),
   ),
 );
@@ -38,7 +40,11 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   const { options } = parsed;
   const listed = (name: string): string[] | undefined =>
     options[name] === undefined ? undefined : textList(options[name]).filter((one) => one !== '');
-  const appOptions = appOptionsOf(parsed);
+  const given = {
+    options: appOptionsOf(parsed),
+    trialMs: trialMsOf(options),
+    profiles: listed('profile'),
+  };
   const checkout = await checkoutOf(context, options, listed('file'));
   const { name: project, directory } = checkout;
   const files = listed('file')?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
@@ -49,7 +55,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const envFiles = textList(options['envFile']);
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
-  const settings = { files, profiles: listed('profile'), options: appOptions, logins };
+  const settings = { ...given, files, logins };
   for (let attempt = 1; ; attempt += 1) {
     const end = await followRun(context, { project, upload, settings }, () =>
       linkCheckout(context, checkout),

@@ -13,6 +13,7 @@ import { collectText } from '../../filters.ts';
 import { readTextInput } from '../../open-input.ts';
 import { loginsOf } from '../../registry-logins.ts';
 import { ramInBytes } from '../../../base/units.ts';
+import { trialFlag, trialMsOf } from '../../trial-flag.ts';
 
 /** The flags of `git add` and `git update`. */
 export function declareSettings(command: Command): Command {
@@ -37,6 +38,7 @@ export function declareSettings(command: Command): Command {
       collectText,
     )
     .option('--push', 'Push the images that were built to the registries in their names')
+    .option(...trialFlag)
     .option('--poll <duration>', 'How often to look for new commits; 0: never (default 1m)')
     .option(
       '--previews <pattern>',
@@ -133,6 +135,7 @@ async function settingsOf(
     buildMemoryBytes: memoryBytesOf(text('buildMemory')),
     buildConstraints: list('buildConstraint')?.filter((one) => one !== ''),
     pushesImages: flag('push'),
+    trialMs: trialMsOf(options),
     pollMs: pollMsOf(text('poll')),
     hasWebhook: webhookSecret === undefined ? flag('webhook') : true,
     webhookSecret,

@@ -1,6 +1,6 @@
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
-import type { Release } from '../../../model/revisions/release.ts';
+import { awaitsSettings, type Release } from '../../../model/revisions/release.ts';
 import type { Change } from '../../../model/transaction.ts';
 import {
   get,
@@ -14,6 +14,7 @@ import { judgeGoal } from '../goals.ts';
 import { hasFailed, isSameContent, noteFailure, presentRevision, versionsOf } from '../revisions.ts';
 import { isCrashing } from '../../../model/problems/crashing.ts';
 import { reasonOfWait } from '../updates/waiting-update.ts';
+import { differenceOf } from '../revisions/code-and-settings.ts';
 
 type Decided = { readonly changes: readonly Change[]; readonly services: readonly string[] };
 
@@ -77,7 +78,13 @@ export function changedSince(view: View, revision: RevisionObject): string[] {
 
 function newRelease(
   view: View,
-  { project: { name: projectName }, commit, releaseMsMax }: PreparedDeployment,
+  {
+    project: { name: projectName },
+    commit,
+    releaseMsMax,
+    restores,
+    options: { trialMs = 0 },
+  }: PreparedDeployment,
   next: Pick<Decided, 'services'> & { id: string; revision: RevisionObject; after: View },
 ): Release {
   const before = get(view, 'project', projectName)?.release;
@@ -96,6 +103,12 @@ function newRelease(
       tasksOfService(view, id).some((task) => isCrashing(task, view.timeMs)));
   const broken = new Set(existing.filter(isBroken).map((one) => one.name));
   const deployed = new Set(deployedServices(next.after, projectName).map((one) => one.name));
+  // A return only brings back code, so it can't help against a setting.
+  const hasTrial =
+    trialMs > 0 &&
+    previous !== null &&
+    differenceOf(next.after, { before: previous, after: next.revision }).hasOtherCode;
+  const unfinished = before !== undefined && awaitsSettings(before) ? before.failure : undefined;
   return {
     id: next.id,
     state: 'open',
@@ -103,18 +116,21 @@ function newRelease(
     // `stepRelease` sets it, with the leader's clock.
     startedMs: 0,
     ...(releaseMsMax === undefined ? {} : { timeoutMs: releaseMsMax }),
+    ...(hasTrial && { trial: { durationMs: trialMs } }),
+    ...(unfinished !== undefined && unfinished.returnedTo === restores && { completes: unfinished }),
     revisionId: next.revision.id,
     previousId: previous?.id ?? null,
-    previousScale:
-      before?.state === 'open'
-        ? before.previousScale
-        : Object.fromEntries(
-            existing.flatMap((one) => (one.isScaledByHand === true ? [[one.name, one.replicas]] : [])),
-          ),
+    previousScale: before?.state === 'open' ? before.previousScale : scaleByHand(view, projectName),
     services: next.services.filter((name) => deployed.has(name) && !broken.has(name)),
     fromRevision: view.revision,
     updating: existing.filter((one) => one.update?.state === 'updating').map((one) => one.name),
   };
+}
+
+/** The numbers of containers that `service scale` has set. */
+export function scaleByHand(view: View, projectName: string): Record<string, number> {
+  const scaled = deployedServices(view, projectName).filter((one) => one.isScaledByHand === true);
+  return Object.fromEntries(scaled.map((one) => [one.name, one.replicas]));
 }
 
 function deployedServices(view: View, projectName: string): ServiceObject[] {

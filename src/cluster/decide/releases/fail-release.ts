@@ -10,32 +10,36 @@ import { deploymentOf } from '../rollback.ts';
 import { decideStack } from '../stack.ts';
 import { reasonAgainstRollback, sharedDataOpened, writtenData } from '../updates/opened-data.ts';
 import { knownVersions } from '../versions.ts';
-import { changedSince } from './begin-release.ts';
+import { changedSince, scaleByHand } from './begin-release.ts';
 import { isMigrating, oneOffsOf } from './one-offs.ts';
 import { keepsProgramSince } from './same-program.ts';
 
-type Failing = Pick<ReleaseFailure, 'error' | 'serviceName'> & {
+type Failing = Pick<ReleaseFailure, 'error' | 'serviceName' | 'trial'> & {
   readonly idGenerator: IdGenerator;
   readonly nowMs: number;
 };
 type Return = Pick<ReleaseFailure, 'returned' | 'held'> & { readonly changes: readonly Change[] };
 
 /**
- * Ends the open release of an application as failed, and returns its services to the previous revision. No old
- * version is put on data that a new one has opened. Out: nothing if no release is open.
+ * Ends a release that is open or on trial as failed, and returns its services to the previous revision. No old
+ * version is put on data that a new one has opened. Out: nothing if the application has no such release.
  */
 export function failRelease(view: View, projectName: string, failing: Failing): Change[] {
   const project = get(view, 'project', projectName);
-  const release = project?.release;
-  if (project === undefined || release?.state !== 'open') return [];
+  const { trial } = failing;
+  if (project?.release?.state !== (trial === undefined ? 'open' : 'succeeded')) return [];
+  const { trial: _, ...release } = project.release;
+  // Somebody may have scaled a service during the trial.
+  const previousScale = { ...release.previousScale, ...(trial && scaleByHand(view, projectName)) };
   const previous = get(view, 'revision', release.previousId ?? '');
   const { changes, ...result }: Return =
     previous === undefined
       ? { changes: [], returned: [], held: {} }
-      : returnTo(view, { release, previous }, failing.idGenerator);
+      : returnTo(view, { release: { ...release, previousScale }, previous }, failing.idGenerator);
   const failure: ReleaseFailure = {
     error: failing.error,
     ...(failing.serviceName === undefined ? {} : { serviceName: failing.serviceName }),
+    ...(trial && { trial }),
     failedMs: failing.nowMs,
     fromRevision: view.revision,
     returnedTo: previous?.number ?? null,
@@ -44,7 +48,9 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
   const { workingDir, configFiles } = previous ?? project;
   return [
     ...changes,
-    ...(release.revisionId === release.previousId ? [] : noteFailure(view, projectName, null)),
+    ...(release.revisionId === release.previousId
+      ? []
+      : noteFailure(view, projectName, trial ? `its trial has failed: ${trial.evidence}` : null)),
     patch<'project'>(project, {
       workingDir,
       configFiles,

@@ -2,7 +2,7 @@ import { undoAction } from '../revisions/code-and-settings.ts';
 import { advice, type Fix } from '../../../model/problems/fix.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { ObjectError } from '../../../model/task-object.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
+import { get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { projectGraph, tasksInReach } from '../facts.ts';
 import { type GoalVerdict, judgeGoal } from '../goals.ts';
 import { isMigrating } from './one-offs.ts';
@@ -67,6 +67,16 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
 
 export function releaseOf(view: View, projectName: string): Release | undefined {
   return get(view, 'project', projectName)?.release;
+}
+
+/** Why the last deployment of an application has failed, if it was atomic and has. */
+export function lastFailureOf(view: View, projectName: string): ReleaseFailure | undefined {
+  const release = releaseOf(view, projectName);
+  if (release?.state === 'failed') return release.failure;
+  if (release?.completes === undefined) return undefined;
+  return revisionsOfProject(view, projectName)[0]?.id === release.revisionId
+    ? release.completes
+    : undefined;
 }
 
 /** The one-off services that the open release is running now. The next release waits for them. */

@@ -66,7 +66,12 @@ export function stepRelease(
   const isUnsteady = verdict.kind === 'reached' && hasCrashLoop(view, { graph, release, nowMs });
   if (verdict.kind === 'reached' && !isUnsteady) {
     const provenMs = Math.max(provenAtMs(view, scope), routesCheckedAtMs(graph, release, services));
-    return provenMs > nowMs ? { changes: [], wakeAtMs: provenMs } : note({ state: 'succeeded' });
+    if (provenMs > nowMs) return { changes: [], wakeAtMs: provenMs };
+    const { trial } = release;
+    return note({
+      state: 'succeeded',
+      ...(trial && { trial: { ...trial, endsMs: nowMs + trial.durationMs } }),
+    });
   }
   const stoppedByMs = slowStopsEndMs(graph);
   const isUnderWay = stoppedByMs !== null;

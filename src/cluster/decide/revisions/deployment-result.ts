@@ -36,8 +36,12 @@ export function resultOf(revision: RevisionObject): DeploymentResult {
 export function recordResults(view: View, projectName: string, now: Now): Orchestration {
   const changes: Change[] = [];
   const wakes: number[] = [];
+  const release = get(view, 'project', projectName)?.release;
+  // A failed trial ends its deployment a second time.
+  const takenBackId = release?.state === 'failed' && release.failure?.trial ? release.revisionId : null;
   for (const revision of revisionsOfProject(view, projectName)) {
-    if (revision.deployment?.result !== 'running') continue;
+    const { result } = revision.deployment ?? {};
+    if (result !== 'running' && (result !== 'succeeded' || revision.id !== takenBackId)) continue;
     const { wakeAtMs, ...outcome } = outcomeOf(view, revision, now);
     if (outcome.result !== 'running') changes.push(endDeployment(view, revision, outcome));
     else if (wakeAtMs !== undefined) wakes.push(wakeAtMs);

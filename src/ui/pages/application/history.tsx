@@ -64,6 +64,7 @@ export function History({ project, source }: { readonly project: string } & Orig
                 <h2>{revisionTitle(revision)}</h2>
                 {kind !== undefined && <span className="tag">{kind}</span>}
                 {isPresent && <span className="tag">Current</span>}
+                {revision.trialEndsMs !== undefined && <span className="tag">On trial</span>}
                 {result !== 'succeeded' && <Badge status={resultBadges[result]} />}
                 <div className="actions">
                   <button aria-expanded={isOpen} onClick={() => setOpened(isOpen ? '' : String(number))}>

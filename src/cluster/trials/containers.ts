@@ -1,0 +1,54 @@
+import { crashesOf, exitText } from '../../model/problems/crashing.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { failuresMany } from '../decide/failures.ts';
+
+/** Why a version is bad. `text` has only names and figures. `task`: the container whose output says more. */
+export type Evidence = { readonly text: string; readonly task: TaskObject | undefined };
+
+/** The time that is judged. `recoveredMs`: when the application was over its last disturbance, if it had one. */
+export type Period = { readonly recoveredMs: number | undefined; readonly nowMs: number };
+
+/** A failure has to last this long, because its real cause, such as a lost node, takes time to show. */
+export const lastingMs = 20_000;
+const crashesMin = 3;
+
+/** Finds that at least half of a service's containers keep crashing, or stay unhealthy. `sinceMs`: of their problem. */
+export function evidenceOfContainers(
+  tasks: readonly TaskObject[],
+  period: Period & { readonly sinceMs: number },
+): Evidence | null {
+  const isSound = (task: TaskObject): boolean =>
+    task.status.health !== 'unhealthy' && task.status.restarts === 0 && crashesOf(task).length === 0;
+  if (2 * tasks.filter(isSound).length > tasks.length) return null;
+  for (const task of tasks) {
+    const text = crashText(task, period) ?? healthText(task, period);
+    if (text !== null) return { text: `${task.containerName} ${text}`, task };
+  }
+  return null;
+}
+
+function crashText(
+  task: TaskObject,
+  { recoveredMs, sinceMs, nowMs }: Period & { readonly sinceMs: number },
+): string | null {
+  const { status, lastFailure = status } = task;
+  const crashes = crashesOf(task).filter((ms) => ms > (recoveredMs ?? 0));
+  // A server that exits with 0 only shows in the number of restarts, which has no times.
+  const count = crashes.length === 0 && recoveredMs === undefined ? status.restarts : crashes.length;
+  // The first crash may be an accident of its own. Of many crashes, only the last ones are known.
+  const beganMs =
+    (crashes.length < failuresMany ? crashes[1] : undefined) ?? Math.max(sinceMs, recoveredMs ?? 0);
+  if (count < crashesMin || nowMs - beganMs < lastingMs) return null;
+  return `has exited ${Math.max(count, status.restarts)} times ${exitText(lastFailure)}`;
+}
+
+/** A container that became unhealthy in a disturbance may only have failed to connect again. */
+function healthText(
+  { status, updatedMs }: TaskObject,
+  { recoveredMs = 0, nowMs }: Period,
+): string | null {
+  const isUnhealthy = status.state === 'running' && status.health === 'unhealthy';
+  return isUnhealthy && updatedMs > recoveredMs && nowMs - updatedMs >= lastingMs
+    ? 'has become unhealthy'
+    : null;
+}

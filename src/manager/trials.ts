@@ -1,0 +1,225 @@
+import { messageOf } from '../base/app-error.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import { changedSince } from '../cluster/decide/releases/begin-release.ts';
+import { type RunningTrial, runningTrial } from '../cluster/decide/releases/running-trial.ts';
+import { dependenciesOf } from '../cluster/problems/causes.ts';
+import { recordOf } from '../cluster/state/records.ts';
+import { allOf, revisionsOfProject, servicesOfProject, type View } from '../cluster/state/view.ts';
+import {
+  type Evidence,
+  evidenceOfContainers,
+  lastingMs,
+  type Period,
+} from '../cluster/trials/containers.ts';
+import {
+  containersOf,
+  disturbedMsOf,
+  mayFailFromOutside,
+  recoveryMs,
+  supportingServices,
+} from '../cluster/trials/disturbances.ts';
+import { changeRelease, failTrial } from '../cluster/trials/end-trial.ts';
+import {
+  type Comparison,
+  evidenceOfRequests,
+  failedShare,
+  type Visit,
+} from '../cluster/trials/requests.ts';
+import { routedServiceOf, routedServices } from '../cluster/view/ingress.ts';
+import { isFinished, runRecords } from '../model/git.ts';
+import type { ClusterProblem } from '../model/problems/problem.ts';
+import type { RouteHistory } from '../model/problems/route-history.ts';
+import { awaitsSettings, type Release } from '../model/revisions/release.ts';
+import { beginningOf, type Trial } from '../model/revisions/trial.ts';
+import { evidenceLines } from '../model/service-update.ts';
+import type { TaskObject } from '../model/task-object.ts';
+import type { Records } from './records.ts';
+import type { Controller, Due } from './runner.ts';
+
+export type TrialParts = {
+  readonly records: Records;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** `isComplete`: every node that counts as ready has answered. */
+  readonly survey: () => Promise<{
+    readonly problems: readonly ClusterProblem[];
+    readonly histories: readonly RouteHistory[];
+    readonly isComplete: boolean;
+  }>;
+  /** The latest requests to a service, oldest first. */
+  readonly visits: (project: string, service: string, signal: AbortSignal) => Promise<readonly Visit[]>;
+  /** Asks a node for what the store lacks: whether a container is paused, or its last health check has failed. */
+  readonly isAiling: (task: TaskObject, signal: AbortSignal) => Promise<boolean>;
+  readonly lastLines: (task: TaskObject, signal: AbortSignal) => Promise<readonly string[]>;
+  /** Does what `flotilla rollback` does. */
+  readonly rollBack: (project: string, revision: number, signal: AbortSignal) => Promise<void>;
+};
+
+type Work = Due & { readonly projectName: string; readonly release: Release };
+
+const roundMs = 3_000;
+const roundMsMax = 60_000;
+/** A disturbance that goes on is stored this often. */
+const storedEveryMs = 5_000;
+
+/** On the leader, watches the releases that are on trial, and fails those whose version is bad. */
+export function trialWatcher(parts: TrialParts): Controller<Work> {
+  return {
+    name: 'trials',
+    deadlineMs: roundMsMax,
+    concerns: ({ events }) => events.some(({ object }) => object.kind === 'project'),
+    due: (view) =>
+      allOf(view, 'project').flatMap(({ name: projectName, release }) =>
+        release !== undefined && (release.trial !== undefined || awaitsSettings(release))
+          ? { key: projectName, basis: `${release.id} ${release.state}`, projectName, release }
+          : [],
+      ),
+    run: async (work, signal) => {
+      const { release } = work;
+      if (awaitsSettings(release)) await applySettings(parts, work, signal);
+      else if (release.trial?.failedBefore === undefined) await measureBefore(parts, work);
+      else if (release.state !== 'open') await watch(parts, work, signal);
+      return roundMs;
+    },
+  };
+}
+
+/** Stores how many requests have failed before the release, because the proxies forget that after five minutes. */
+async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
+  const isRouted = (one: { readonly projectName: string }): boolean =>
+    one.projectName === work.projectName;
+  const view = parts.records.read();
+  const routed = routedServices(view).filter(isRouted);
+  const histories = routed.length === 0 ? [] : (await parts.survey()).histories;
+  const shares = routed.map((service) => {
+    const ids = routedServiceOf(view, service).routes.map((one) => one.id);
+    const own = histories.filter((one) => ids.includes(one.routeId));
+    return [service.name, failedShare(own, formerPeriod(view, work), parts.clock.nowMs())] as const;
+  });
+  await note(parts, work, { failedBefore: Object.fromEntries(shares) });
+}
+
+/** The time in which only the former version has served. A bad one before it needs a moment to be taken back. */
+function formerPeriod(view: View, { projectName, release }: Work): Comparison['formerMs'] {
+  const last = revisionsOfProject(view, projectName).find((one) => one.id !== release.revisionId);
+  const from = (last?.updatedMs ?? 0) + (last?.id === release.previousId ? 0 : lastingMs);
+  return { from, until: release.startedMs || view.timeMs };
+}
+
+async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promise<void> {
+  const { records, clock } = parts;
+  const { projectName, release } = work;
+  const { problems, isComplete } = await parts.survey();
+  const [view, nowMs] = [records.read(), clock.nowMs()];
+  const running = runningTrial(view, projectName, nowMs);
+  if (running?.release.id !== release.id) return change(parts, work, ({ trial: _, ...rest }) => rest);
+  const disturbedMs = disturbedMsOf(view, running, { problems, nowMs });
+  if (disturbedMs !== undefined && disturbedMs >= (running.trial.disturbedMs ?? 0) + storedEveryMs)
+    return note(parts, work, { disturbedMs });
+  const period = { recoveredMs: disturbedMs && disturbedMs + recoveryMs, nowMs };
+  // The run would overwrite the verdict with its own result.
+  const isRunOpen = recordOf(view, runRecords, projectName)?.value.some(
+    (one) => one.releaseId === release.id && !isFinished(one),
+  );
+  if (!isComplete || isRunOpen === true || nowMs < (period.recoveredMs ?? 0)) return;
+  for (const problem of problems) {
+    if (problem.projectName !== projectName || problem.revision !== running.revision.number) continue;
+    const evidence = await evidenceOf(parts, { work, running, problem, period }, signal);
+    if (evidence !== null) return convict(parts, { work, running, problem, evidence }, signal);
+  }
+}
+
+type Case = { readonly work: Work; readonly running: RunningTrial; readonly problem: ClusterProblem };
+
+async function evidenceOf(
+  parts: TrialParts,
+  { work, running: { trial, previous }, problem, period }: Case & { readonly period: Period },
+  signal: AbortSignal,
+): Promise<Evidence | null> {
+  const view = parts.records.read();
+  const service = servicesOfProject(view, work.projectName).find(
+    (one) => one.name === problem.serviceName,
+  );
+  if (service === undefined) return null;
+  if (problem.subject.type === 'service')
+    return evidenceOfContainers(containersOf(view, service), { ...period, sinceMs: problem.sinceMs });
+  if (problem.kind !== 'route-failing') return null;
+  const text = evidenceOfRequests(await parts.visits(work.projectName, service.name, signal), {
+    ...period,
+    formerMs: formerPeriod(view, work),
+    deployedMs: beginningOf(trial),
+    failedBefore: trial.failedBefore?.[service.name] ?? 0,
+    mayFailFromOutside: mayFailFromOutside(view, service),
+  });
+  const changed = changedSince(view, previous);
+  const task = [service, ...dependenciesOf(view, service)]
+    .flatMap((one) => (changed.includes(one.name) ? containersOf(view, one) : []))
+    .find((one) => !one.isDone);
+  return text === null ? null : { text: `${service.name} ${text}`, task };
+}
+
+/** Fails the trial, unless a last look at the other services finds another cause. */
+async function convict(
+  parts: TrialParts,
+  { work, running, problem, evidence: { text, task } }: Case & { readonly evidence: Evidence },
+  signal: AbortSignal,
+): Promise<void> {
+  const { records, clock } = parts;
+  const before = records.read();
+  for (const other of supportingServices(before, running).flatMap((one) => containersOf(before, one)))
+    if (await parts.isAiling(other, signal)) return note(parts, work, { disturbedMs: clock.nowMs() });
+  const kept = problem.subject.type === 'service' ? task?.status.evidence : undefined;
+  const output =
+    task === undefined
+      ? []
+      : evidenceLines(
+          task.containerName,
+          kept ?? { log: await parts.lastLines(task, signal), health: null },
+        );
+  const verdict = { serviceName: problem.serviceName ?? '', evidence: text, output };
+  await records.write((view, idGenerator) => {
+    const nowMs = clock.nowMs();
+    const present = runningTrial(view, work.projectName, nowMs);
+    const isDue =
+      present?.release.id === work.release.id &&
+      (disturbedMsOf(view, present, { problems: [], nowMs }) ?? 0) + recoveryMs <= nowMs;
+    return {
+      changes: isDue ? failTrial(view, present, { ...verdict, idGenerator, nowMs }) : [],
+      result: null,
+    };
+  });
+}
+
+/** Gives the former code the settings that came with the bad version. If that fails, `status` says that it lacks them. */
+async function applySettings(parts: TrialParts, work: Work, signal: AbortSignal): Promise<void> {
+  const { projectName: project, release } = work;
+  await parts
+    .rollBack(project, release.failure?.returnedTo ?? 0, signal)
+    .catch((error: unknown) =>
+      parts.log.warn('trial.settings-not-applied', { project, error: messageOf(error) }),
+    );
+  await change(parts, work, ({ failure, ...rest }) => ({
+    ...rest,
+    ...(failure?.trial && {
+      failure: { ...failure, trial: { ...failure.trial, lacksSettings: false } },
+    }),
+  }));
+}
+
+function note(parts: TrialParts, work: Work, fields: Partial<Trial>): Promise<void> {
+  return change(parts, work, (one) =>
+    one.trial === undefined ? one : { ...one, trial: { ...one.trial, ...fields } },
+  );
+}
+
+async function change(
+  { records }: TrialParts,
+  { projectName, release: { id } }: Work,
+  edit: (release: Release) => Release,
+): Promise<void> {
+  await records.write((view) => ({
+    changes: changeRelease(view, { projectName, id }, edit),
+    result: null,
+  }));
+}

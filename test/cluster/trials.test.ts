@@ -1,0 +1,127 @@
+import { expect, test } from 'vitest';
+import { evidenceOfContainers } from '../../src/cluster/trials/containers.ts';
+import { evidenceOfRequests, failedShare } from '../../src/cluster/trials/requests.ts';
+import { seededRandom } from '../fakes/seeded-random.ts';
+
+// The former version serves for a minute, and the new one from second 60 on.
+const comparison = {
+  formerMs: { from: 0, until: 60_000 },
+  deployedMs: 60_000,
+  nowMs: 120_000,
+  recoveredMs: undefined,
+  failedBefore: 0,
+  mayFailFromOutside: true,
+};
+
+/** A client that asks every second. `#` in the path stands for the second. */
+function asks(client: string, path: string, fails: (second: number) => boolean, from = 0) {
+  return Array.from({ length: 120 - from }, (_, index) => ({
+    timeMs: (from + index) * 1000,
+    client,
+    address: `GET ${path.replace('#', `${index}`)}`,
+    outcome: fails(from + index) ? 'failed' : 'served',
+  }));
+}
+const [never, always, anew] = [() => false, () => true, (second) => second >= 60];
+const crowd = (...same: [string, (second: number) => boolean, number?]) =>
+  ['a', 'b', 'c', 'd'].flatMap((one) => asks(one, ...same));
+const judge = (visits, more = {}) =>
+  evidenceOfRequests(
+    visits.flat().sort((a, b) => a.timeMs - b.timeMs),
+    { ...comparison, ...more },
+  );
+
+test.for([
+  ['every request fails', [asks('a', '/cart', anew)], {}],
+  ['the home page fails, and nobody has asked before', [asks('a', '/', always, 62)], {}],
+  ['the home page fails beside a health page', [asks('a', '/', anew), asks('b', '/up', never)], {}],
+  ['every second request fails', [asks('a', '/', (second) => anew(second) && second % 2 === 0)], {}],
+  ['one page fails for everybody', [crowd('/cart', anew), crowd('/', never)], {}],
+  ['many new addresses fail for many clients', [crowd('/item/#', always, 60)], {}],
+  [
+    'it fails late, and relies on nothing',
+    [asks('a', '/', (second) => second > 90)],
+    { mayFailFromOutside: false },
+  ],
+  ['it has never served, also after a disturbance', [asks('a', '/', anew)], { recoveredMs: 95_000 }],
+] as const)('a version is bad if %s', ([, visits, more]) => {
+  expect(judge(visits, more)).toMatch(/^has failed \d+ of \d+ requests \(before: 0%\)$/);
+});
+
+test.for([
+  ['the only client asks for one new failing address', [asks('x', '/export', always, 65)], {}],
+  [
+    'a client polls an address that fails by now',
+    [asks('x', '/export', anew), asks('a', '/', never)],
+    {},
+  ],
+  ['several clients ask for one new failing address', [crowd('/hook', always, 65)], {}],
+  ['a scanner finds many failing addresses', [asks('x', '/#.php', always, 65)], {}],
+  ['a client sends bad input to the home page', [asks('x', '/', always, 60), asks('a', '/', never)], {}],
+  ["that client has the visitor's address", [asks('a', '/', always, 60), asks('a', '/', never)], {}],
+  ['the page has failed before', [crowd('/', always)], {}],
+  ['only the counters know that it has', [crowd('/', always, 60)], { failedBefore: 0.9 }],
+  ['it fails late, as with a locked table', [crowd('/', (second) => second > 80)], {}],
+  [
+    'it has not connected again after a disturbance',
+    [asks('a', '/', (second) => second > 62)],
+    { recoveredMs: 95_000 },
+  ],
+  ['it has only failed while it warmed up', [crowd('/', (second) => anew(second) && second < 85)], {}],
+  ['it has only just begun to fail', [crowd('/', always, 110)], {}],
+] as const)('a version stays if %s', ([, visits, more]) => {
+  expect(judge(visits, more)).toBeNull();
+});
+
+test('a site that fails the same share of its requests as before keeps its version', () => {
+  for (let seed = 1; seed <= 200; seed += 1) {
+    const random = seededRandom(seed);
+    const share = random.float();
+    const visits = crowd('/', () => random.float() < share);
+    const failedBefore =
+      visits.filter((one) => one.timeMs < 60_000 && one.outcome === 'failed').length / 240;
+    expect(judge([visits], { failedBefore }), `seed ${seed}`).toBeNull();
+  }
+});
+
+test('the share before a release has only the slots of the former version', () => {
+  const history = {
+    routeId: 'r',
+    requests: [10, 10, 10, 10],
+    errors: [10, 2, 0, 10],
+    failingTaskIds: [],
+  };
+  expect(failedShare([history], { from: 5_000, until: 15_000 }, 20_000)).toBe(0.1);
+});
+
+const container = (seconds: readonly number[], status = {}) => ({
+  containerName: 'web-1',
+  updatedMs: 70_000,
+  failuresMs: seconds.map((one) => one * 1000),
+  status: { state: 'running', health: 'none', restarts: seconds.length, exitCode: 1, ...status },
+});
+const hung = container([], { health: 'unhealthy' });
+
+test.for([
+  ['three crashes', [container([40, 70, 100])], undefined, 'web-1 has exited 3 times (1)'],
+  [
+    'a quick loop',
+    [container([96, 97, 98, 99, 100], { restarts: 30 })],
+    undefined,
+    'web-1 has exited 30 times (1)',
+  ],
+  [
+    'exits with 0',
+    [container([], { restarts: 4, exitCode: 0 })],
+    undefined,
+    'web-1 has exited 4 times (0)',
+  ],
+  ['a hang', [hung], undefined, 'web-1 has become unhealthy'],
+  ['one crash of each', [container([70]), container([71]), container([72])], undefined, undefined],
+  ['an old crash, and two just now', [container([40, 99, 100])], undefined, undefined],
+  ['crashes in a disturbance', [container([40, 50, 60, 90])], 65_000, undefined],
+  ['a hang since a disturbance', [hung], 75_000, undefined],
+  ['one bad container of three', [hung, container([]), container([])], undefined, undefined],
+] as const)('the evidence of %s', ([, tasks, recoveredMs, text]) => {
+  expect(evidenceOfContainers(tasks, { recoveredMs, sinceMs: 40_000, nowMs: 101_000 })?.text).toBe(text);
+});
