@@ -54,8 +54,13 @@ export async function saveOwnData(
       [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
       [copyLabels.owner]: `${projectName}/${key}`,
     };
-    const isNew = wanted?.labels !== undefined && (await engine.volumes.get(wanted.name)) === null;
-    const incoming = { name: isNew ? wanted.name : keptAs, id };
+    const present = wanted && (await engine.volumes.get(wanted.name));
+    // A failed deployment has filled it from this very container, which has run again since.
+    const isOutdated =
+      present?.labels[ownDataLabels.run]?.startsWith(id) === true &&
+      engine.volumes.usersOf(present.name).length === 0;
+    const labels = isOutdated ? present.labels : present === null ? wanted?.labels : undefined;
+    const incoming = { name: labels === undefined || wanted === null ? keptAs : wanted.name, id };
     const target = form === 'file' ? parentOf(path) : path;
     const only = form === 'directory' ? undefined : files.map((one) => `./${one.slice(target.length)}`);
     const transfers = await engine.volumes.transfers();
@@ -75,8 +80,17 @@ export async function saveOwnData(
           );
         });
       await transfers.receiveBy(incoming, fill, new AbortController().signal);
+      if (isOutdated)
+        await engine.volumes.rename(present, {
+          name: keptName(present.name, {
+            verb: 'replaced',
+            nowMs: present.createdMs,
+            id: sha256Hex(`${present.createdMs}`),
+          }),
+          labels: { ...ofKept, [ownDataLabels.run]: '' },
+        });
       await transfers.makeVolume(incoming, {
-        ...(isNew ? wanted.labels : ofKept),
+        ...(labels ?? ofKept),
         [ownDataLabels.path]: path,
         [ownDataLabels.run]: run,
       });

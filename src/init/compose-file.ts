@@ -100,6 +100,7 @@ function sharedKeys(recipe: Recipe, { dir = '.', isFormer, port: given }: Recipe
   );
   const readsVariables = workDir !== null || (recipe.builtIn === true && isFormer !== true);
   return lines(
+    readsVariables && '# On a server, .env stands for the variables of `flotilla env set`.',
     readsVariables && `env_file: [${files.map((one) => `{path: ${one}, required: false}`).join(', ')}]`,
     variables !== '' && `environment:\n${variables}`,
     recipe.needsInit && 'init: true',

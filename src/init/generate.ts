@@ -21,7 +21,10 @@ import {
 import { htmlRecipe } from './static-site.ts';
 import { volumePath } from './steps.ts';
 
-export type Generated = Pick<Recipe, 'title' | 'dockerfile' | 'port' | 'notes' | 'warnings'> & {
+export type Generated = Pick<
+  Recipe,
+  'title' | 'dockerfile' | 'port' | 'start' | 'notes' | 'warnings'
+> & {
   readonly compose: string;
   /** The directory that is built, where the Dockerfile belongs. */
   readonly context: string;
@@ -45,6 +48,7 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
     title: recipe.title,
     dockerfile: recipe.dockerfile,
     port: recipe.port,
+    start: recipe.start,
     context,
     notes: [
       ...recipe.notes,

@@ -8,9 +8,7 @@ import { listOf } from './template.ts';
 
 /** The flags of a COPY of the sources. `init` writes a .dockerignore instead, which older builders understand. */
 export function excludeFlags({ isOneFile, isFormer }: GenerateOptions): string {
-  return isOneFile === true && isFormer !== true
-    ? '--exclude=**/.env --exclude=**/.env*.local --exclude=**/node_modules '
-    : '';
+  return isOneFile === true && isFormer !== true ? '--exclude=**/.env --exclude=**/.env*.local ' : '';
 }
 
 /** Begins a RUN whose command gets the variables of the application. They are in no layer. */

@@ -48,7 +48,7 @@ export async function recordSavedData(context: ManagerContext): Promise<void> {
   for (const [nodeId, volumes] of answersOf(lists))
     for (const { name, labels } of volumes)
       if (
-        ownDataLabels.path in labels &&
+        ownDataLabels.run in labels &&
         isOldCopy({ labels }) &&
         !queries.all('volume').some((one) => one.name === name)
       )

@@ -85,7 +85,7 @@ function formerFile(running: StoredRevision | null): string | null {
 }
 
 /** The file follows the project, unless that is now refused, or taken for another kind. The former file then stays. */
-export function asBefore(top: Folder, former: string, options: GenerateOptions): Made {
+function asBefore(top: Folder, former: string, options: GenerateOptions): Made {
   const anew = `to generate it by the present rules: ${options.suggest('--dir .')}`;
   const hasOptions = appOptionRows.some(({ key }) => options[key] !== undefined);
   const kept = (reason: string): Made => ({
@@ -96,6 +96,13 @@ export function asBefore(top: Folder, former: string, options: GenerateOptions):
   });
   try {
     const made = generate(top, { ...options, isFormer: true });
+    // Version 0.5.0 has left that call out.
+    if (
+      /\b(?:npm run|(?:pnpm|yarn)(?: run)?) build(?!\S)/.test(made.start) &&
+      made.dockerfile !== null &&
+      !hasOptions
+    )
+      return kept('the start script builds the project again');
     const isSite = (text: string): boolean => text.includes('FROM nginx');
     if (isSite(made.compose) && !isSite(former) && !hasOptions)
       return kept(`this is ${made.title}, but it runs as a server`);

@@ -36,7 +36,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
     if (text !== null) return { text };
     throw badRequest(
       `the override file of ${projectName} has no ${edit.database} database`,
-      "if it is in the application's own compose file, remove it there",
+      "if it is in the application's own compose file, remove it there; if --with has added it, give --with ''",
     );
   }
   const host = hostOf(edit.host);

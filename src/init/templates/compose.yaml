@@ -3,7 +3,6 @@ services:
     {{build}}
     restart: unless-stopped
     {{expose}}
-    # On a server, .env stands for the variables of `flotilla env set`.
     {{shared}}
     {{generate}}
   {{others}}

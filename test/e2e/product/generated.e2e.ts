@@ -21,8 +21,8 @@ CMD ["sh", "main.sh"]
 `;
 const server = `echo 'no such table'; exec nc -ll -p 8080 -e sh -c 'read a; printf "HTTP/1.0 500 No\\r\\n\\r\\n"; sleep 1'`;
 
-async function ok(line: string): Promise<string> {
-  const { stdout, stderr } = await world.ok(line.split(' '), { cwd, timeoutMs: 180_000 });
+async function ok(line: string, ...more: string[]): Promise<string> {
+  const { stdout, stderr } = await world.ok([...line.split(' '), ...more], { cwd, timeoutMs: 180_000 });
   return stdout + stderr;
 }
 const inWeb = async (script: string) =>
@@ -49,7 +49,10 @@ test('a backup names the data outside volumes, and proves nothing without any', 
   await inWeb('mkdir uploads cache; echo first | tee uploads/a cache/a.png rows.db');
   const repository = `--repo ${join(world.dir, 'backups')}`;
   world.setEnv('RESTIC_PASSWORD', 'example');
-  await ok(`backup schedule night --application notes ${repository} --init --cron @yearly --rehearse`);
+  await ok(
+    `backup schedule night --application notes ${repository} --init --rehearse --cron`,
+    '0 0 29 2 *',
+  );
   expect(await ok('backup run night')).toMatch(/lacks \/app\/uploads.*has no data/);
   const { stdout } = await world.run(['status', 'notes']);
   expect(stdout).toMatch(/flotilla volume add \/app\/uploads[^]*Last proved restore: never/);
