@@ -85,7 +85,8 @@ function processesFor(
   if (mayRun || migrateCommand !== undefined) all.delete('release');
   // These are the names of other services, or of commands that are run by hand.
   const workers = [...all].filter(
-    ([name]) => mayRun && !/^(?:migrate|db|redis|console|shell|seed|test|dev)$/.test(name),
+    ([name]) =>
+      mayRun && !['migrate', 'db', 'redis', 'console', 'shell', 'seed', 'test', 'dev'].includes(name),
   );
   const fix =
     isFormer === true

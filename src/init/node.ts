@@ -158,10 +158,9 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
     options.migrateCommand !== undefined ||
     migrationsIn(folder) !== null ||
     [...processesOf(folder).keys()].some((one) => one !== 'web');
-  const check =
-    `const fail = (text) => { console.log(text); process.exit(1) }; require('http').get('http://127.0.0.1:${port}/', ` +
-    "({ statusCode }) => statusCode < 500 ? process.exit(0) : fail('/ answers ' + statusCode))" +
-    `.on('error', () => fail('nothing answers on port ${port}'))`;
+  const check = fill('node-check.txt', { port: String(port) })
+    .trim()
+    .replaceAll('\n', ' ');
   // Node.js refuses to start without a file that it is told to read.
   const readsDotenv = /--env-file[= ](?:\.\/)?\.env(?!\S)/.test(
     [lines, ...Object.values(project.scripts)].join(' '),
