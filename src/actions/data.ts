@@ -9,12 +9,13 @@ import {
 import type { ConfigObject, SecretObject } from '../model/objects.ts';
 import { type Action, managerAction } from './action.ts';
 import { ownershipOfNew } from './access/owners.ts';
+import { dataOf, findData } from '../cluster/decide/data.ts';
 
 /** Secrets and configs. */
 export const dataActions: readonly Action[] = [
-  managerAction(listData, async ({ queries }, { kind }) => queries.data(kind).map(summaryOf)),
+  managerAction(listData, async ({ queries }, { kind }) => dataOf(queries.view(), kind).map(summaryOf)),
   managerAction(inspectData, async ({ queries }, { kind, name }) => {
-    const found = queries.oneOfData(kind, name);
+    const found = findData(queries.view(), kind, name);
     // NOTE: the content of a secret only leaves the store to nodes with a container that uses it.
     return { ...summaryOf(found), ...(kind === 'config' ? { dataBase64: found.dataBase64 } : {}) };
   }),

@@ -28,6 +28,10 @@ import { pruneEvent } from './events/prune-event.ts';
 import { notFound } from './not-found.ts';
 import { inspectStandby, standbyStatusOf } from './standby/statuses.ts';
 import { ownershipOfNew } from './access/owners.ts';
+import { inUseHint } from '../cluster/decide/members/member-volumes.ts';
+import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
+import { isToSetAside } from '../cluster/decide/locations/set-aside.ts';
+import { servicesUsing, userNames } from '../cluster/decide/users.ts';
 
 export const volumeActions: readonly Action[] = [
   action(listVolumes, async (context) =>
@@ -121,7 +125,7 @@ export const volumeActions: readonly Action[] = [
     if (
       record === undefined ||
       volumes.usersOf(name).length > 0 ||
-      !context.queries.isToSetAside(record)
+      !isToSetAside(context.queries.view(), record)
     )
       await remove(context, name);
     else await setAside(context, record, warn);
@@ -164,7 +168,7 @@ function isInUse({ engine, queries }: Context, name: string): boolean {
   const record = recordOf(queries, name);
   return (
     engine.volumes.usersOf(name).length > 0 ||
-    (record !== undefined && queries.users('volumes', record.id) !== '')
+    (record !== undefined && userNames(servicesUsing(queries.view(), 'volumes', record.id)) !== '')
   );
 }
 
@@ -172,7 +176,9 @@ function isInUse({ engine, queries }: Context, name: string): boolean {
 function isNeeded(context: Context, volume: VolumeInfo): boolean {
   // A node saves the data of a removed container before the store has a record of it.
   if (ownDataLabels.path in volume.labels && copyLabels.of in volume.labels) return true;
-  return isInUse(context, volume.name) || context.queries.isKeptVolume(onThisNode(context, volume));
+  return (
+    isInUse(context, volume.name) || isKeptVolume(context.queries.view(), onThisNode(context, volume))
+  );
 }
 
 function onThisNode({ nodeId }: Context, { name, labels }: VolumeInfo): NodeVolume {
@@ -182,7 +188,7 @@ function onThisNode({ nodeId }: Context, { name, labels }: VolumeInfo): NodeVolu
 /** Like a named volume, an anonymous one is in use while its service is scaled to 0. */
 function refuseAnonymousData(context: Context, volume: VolumeInfo): void {
   if (context.engine.volumes.usersOf(volume.name).length > 0) return;
-  const owner = context.queries.ownerOfAnonymous(onThisNode(context, volume));
+  const owner = ownerOfAnonymous(context.queries.view(), onThisNode(context, volume));
   if (owner === null) return;
   throw new AppError({
     code: 'CLUSTER_VOLUME_IN_USE',
@@ -202,7 +208,7 @@ async function remove(
     throw new AppError({
       code: 'ENGINE_VOLUME_IN_USE',
       message: `remove ${name}: volume is in use by ${users.join(', ')}`,
-      hint: queries.inUseHint(name),
+      hint: inUseHint(queries.view(), name),
     });
   await resources.removeVolume({ name, nodeId });
   await volumes.remove(name);

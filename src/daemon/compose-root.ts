@@ -30,7 +30,7 @@ import { keepCertificate, renewalBy } from '../membership/renewal.ts';
 import { stepOut, tellShutdown } from '../membership/step-out.ts';
 import { clusterOfProxy } from './cluster-of-proxy.ts';
 import type { DaemonConfig } from './config.ts';
-import { cleanImages } from './clean-images.ts';
+import { cleanImages } from '../actions/images/clean-images.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
 import { keepHostCertificates } from './host-certificates.ts';
 import { serveMetrics } from './metrics.ts';

@@ -4,6 +4,7 @@ import { previousLogActions } from '../../src/actions/logs/previous-logs.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { followProject } from '../../src/cli/follow-logs.ts';
 import { missingText } from '../../src/model/history/story.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 const [onNode, onLeader] = previousLogActions;
 const { signal } = new AbortController();
@@ -22,7 +23,8 @@ function leaderOf(nodes) {
   const queries = {
     all: () => Object.keys(nodes).map((id) => ({ id, hostname: id, status: 'ready', createdMs: 0 })),
     get: () => ({ createdMs: 0 }),
-    revisions: () => [],
+    view: viewWith(),
+    records: () => [],
   };
   return { clock, queries, manager: { queries }, node: (id) => nodes[id] };
 }

@@ -35,7 +35,6 @@ async function inspected(
   if (info === null) throw new Error('there is no container');
   // NOTE: only these fields of tasks, services and networks are used.
   const queries = {
-    versionOf: (service: object) => service,
     taskOfContainer: () => ({
       containerId: info.id,
       serviceId: 's',

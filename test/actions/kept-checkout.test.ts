@@ -22,7 +22,10 @@ async function run(url: string) {
   const dir = join(rootDir, 'jails', String((runs += 1)));
   const places = { dir, scratchDir: `${dir}.git` };
   const source = { id: 'one', settings: { url } };
-  const checkout = new KeptCheckout({ daemon: { rootDir } }, { project: 'shop', source, ...places });
+  const checkout = new KeptCheckout(
+    { daemon: { rootDir } },
+    { project: 'shop', run: {}, source, ...places },
+  );
   mkdirSync(dir, { recursive: true });
   await checkout.take();
   const access = {

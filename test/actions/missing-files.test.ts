@@ -4,9 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Node } from '../../src/actions/node.ts';
 import { AppError } from '../../src/base/app-error.ts';
-import { missingFilesOf } from '../../src/actions/projects/missing-files.ts';
-import type { Queries } from '../../src/manager/queries.ts';
-import { deployment } from '../cluster/world.ts';
+import { comparePaths } from '../../src/actions/projects/missing-files.ts';
 import { fakeNode, nodeOver } from '../fakes/fake-node.ts';
 
 /** The service got its path at second 1,000. Files map to the second of their last change. */
@@ -28,8 +26,7 @@ async function compare(
     to: { nodeId: 'node1', path: join(dir, 'new') },
     needsCopy: true,
   };
-  const context = { queries: { pathChanges: () => [change] } as unknown as Queries, node: () => node };
-  return (await missingFilesOf(context, deployment({}), new AbortController().signal))[0]?.names;
+  return (await comparePaths([change], () => node, new AbortController().signal))[0]?.names;
 }
 
 test.for([

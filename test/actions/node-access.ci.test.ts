@@ -13,6 +13,8 @@ import type { RemoteEnd } from '../../src/wire/http-server.ts';
 import { fakeEngine } from '../fakes/fake-engine.ts';
 import { fakeNode } from '../fakes/fake-node.ts';
 import { relayUi } from '../../src/api/web.ts';
+import { deployment, service, World } from '../cluster/world.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 // Who may call what on the port for other nodes: every route with every kind of client.
 
@@ -21,14 +23,27 @@ const roles: Readonly<Record<string, 'manager' | 'worker'>> = {
   manager: 'manager',
   demoted: 'worker',
 };
+
+/** A service with this image, and its task on a node. */
+function running(nodeId: string, imageId: string) {
+  const world = new World();
+  world.up(deployment({ web: service() }));
+  const [[web], id] = [world.view.tables.service.values(), `${nodeId} ${imageId}`];
+  return [
+    { ...web, id, image: { id: imageId, digest: null } },
+    { ...world.task('shop-web-1'), id, serviceId: id, nodeId },
+  ];
+}
+
 // NOTE: only these fields are used before a client is authenticated.
 const queries = {
   get: (_kind: string, id: string) => (id in roles ? { id, role: roles[id] } : null),
   onCommit: () => () => undefined,
   all: () => [],
   taskOfContainer: () => null,
-  assignedImages: (node: string) =>
-    new Map((node === 'gone' ? [] : ['x', `of-${node}`]).map((id) => [id, { id, digest: null }])),
+  view: viewWith(
+    ...Object.keys(roles).flatMap((node) => [...running(node, 'x'), ...running(node, `of-${node}`)]),
+  ),
 } as unknown as Queries;
 
 const dayMs = 24 * 60 * 60 * 1000;

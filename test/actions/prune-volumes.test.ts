@@ -5,6 +5,7 @@ import type { Engine } from '../../src/engine/engine.ts';
 import type { Queries } from '../../src/manager/queries.ts';
 import type { Resources } from '../../src/manager/resources.ts';
 import { fakeNode } from '../fakes/fake-node.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 test('volume prune keeps the record of a volume whose data is on another node', async () => {
   const [removed, forgotten]: [string[], string[]] = [[], []];
@@ -21,8 +22,7 @@ test('volume prune keeps the record of a volume whose data is on another node', 
       { id: 'v1', name: 'here', nodeId: 'node1' },
       { id: 'v2', name: 'there', nodeId: 'node2' },
     ],
-    users: () => '',
-    isKeptVolume: () => false,
+    view: viewWith(),
   } as unknown as Queries;
   const resources = {
     removeVolume: async ({ name }: { readonly name: string }) => void forgotten.push(name),

@@ -28,7 +28,6 @@ const task = {
 };
 const queries = {
   tasks: () => [task],
-  versionOf: (service: object) => service,
   taskOfContainer: () => task,
   get: () => ({ refs: { networks: {} }, spec: serviceOf({ image: 'web', command: ['serve'] }) }),
 } as unknown as Queries;

@@ -5,6 +5,7 @@ import type { ObjectError, TaskObject } from '../../src/model/task-object.ts';
 import { plainSpec } from '../engine/plain-spec.ts';
 import { fakeEngine } from '../fakes/fake-engine.ts';
 import { fakeNode } from '../fakes/fake-node.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 type Told = {
   readonly state?: 'removed';
@@ -55,12 +56,11 @@ async function setup(
       status: told,
     }) as unknown as TaskObject;
   const queries = {
-    versionOf: (service: object) => service,
     taskOfContainer: task,
     get: (kind: string) =>
       kind === 'task' ? task() : kind === 'node' ? { status: 'down', hostname: 'node2' } : null,
     tasks: () => [task()],
-    slotsToSetAside: () => [],
+    view: viewWith(),
     onCommit: (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener)),
   } as unknown as Queries;
   const left = new AbortController();

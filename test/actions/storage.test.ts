@@ -7,6 +7,7 @@ import { freeSpaceOfNodes } from '../../src/actions/storage/cluster-images.ts';
 import { listFiles, readContent } from '../../src/actions/storage/volume-files.ts';
 import { listImages, removeImage } from '../../src/api/images.ts';
 import { AppError } from '../../src/base/app-error.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'volume-files-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -69,7 +70,10 @@ test('only images that were chosen, and that nothing needs, are removed', async 
     return { images: { items }, buildCache: {} };
   };
   const manager = {
-    queries: { node: (id) => ({ id }), keptImages: () => new Set(['kept']) },
+    queries: {
+      node: (id) => ({ id }),
+      view: viewWith({ kind: 'definition', id: 'd', projectName: 'app', image: { id: 'kept' } }),
+    },
     node: () => ({ hostname: 'node2', call }),
   };
   const choice = { node: 'n2', images: ['chosen', 'used', 'kept'], withCache: false };
@@ -86,7 +90,7 @@ test('a node that fails does not keep the others from freeing their space', asyn
     return operation === listImages ? [] : { images: { items: [] }, buildCache: {} };
   };
   const manager = {
-    queries: { node: (id) => ({ id }), keptImages: () => new Set() },
+    queries: { node: (id) => ({ id }), view: viewWith() },
     node: (id) => ({ hostname: id, call: call(id) }),
   };
   const choices = ['a', 'b', 'c'].map((node) => ({ node, images: [], withCache: true }));

@@ -5,6 +5,7 @@ import { createVolume, inspectVolume } from '../../src/api/volumes.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import { fakeNode } from '../fakes/fake-node.ts';
+import { viewWith } from '../fakes/view-with.ts';
 
 function manager() {
   const made = new Map<string, object>();
@@ -23,7 +24,7 @@ function manager() {
   ].map((one) => ({ ...one, desired: 'present' }));
   const queries = {
     all: () => records,
-    standbys: () => [],
+    view: viewWith(),
     get: (_: string, id: string) => ({ hostname: `host-${id}` }),
   };
   const resources = { createVolume: async () => undefined };

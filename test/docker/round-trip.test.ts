@@ -134,7 +134,6 @@ async function create(body: object, ofFile: boolean) {
   await engine.containers.create(containerId, lowered);
   const network = { name: 'bridge', subnet: '10.0.0.0/16', gateway: '10.0.0.1' };
   const queries = {
-    versionOf: (service: object) => service,
     taskOfContainer: () => task,
     get: (kind: string) => (kind === 'service' ? service : network),
   };

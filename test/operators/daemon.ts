@@ -155,6 +155,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
       git: only({ runner: () => git.runner() }),
     }),
     builder: only({}),
+    proxy: only({}),
     proxies: { httpProxy: new Secret(''), httpsProxy: new Secret(''), noProxy: '' },
     links: cluster.isSwarm ? linksOf(cluster, machine) : null,
     vitals: createVitals(clock, async () => idleUsage),

@@ -3,6 +3,7 @@ import { scene } from './scene.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
+import { scheduledRepositoryOf } from '../../src/cluster/decide/locations/rescue.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -142,7 +143,7 @@ test("no hint puts an application's backup over an anonymous volume that has sur
   await world.pass(10_000);
   expect(await run('why app_db')).toContain('node rm --force n2 && flotilla volume restore app_data &&');
   await run('node rm --force n2');
-  expect(queries.scheduledRepositoryOf('app_data')).toEqual(repository);
+  expect(scheduledRepositoryOf(queries.view(), 'app_data')).toEqual(repository);
 });
 
 test('no command changes the containers of an application whose restore waits for a node', async () => {

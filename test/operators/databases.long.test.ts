@@ -6,6 +6,7 @@ import { deployCommit } from '../../src/deploy/commit/deploy-commit.ts';
 import { storeOverride } from '../../src/api/overrides.ts';
 import { publish } from './registry.ts';
 import { clientOn } from './releases/fake-process.ts';
+import { applicationData } from '../../src/cluster/decide/locations/application-data.ts';
 
 vi.mock('../../src/actions/projects/source-process.ts', () => import('./releases/fake-process.ts'));
 vi.setConfig({ testTimeout: 240_000 });
@@ -29,7 +30,7 @@ async function shop(services: object, more: object = { volumes: { data: {} } }) 
     ...parts,
     queries,
     variables: () => variablesOf(queries, { project: 'app' }),
-    deployed: () => queries.applicationData('app').deployment.project.services,
+    deployed: () => applicationData(queries.view(), 'app').deployment.project.services,
   };
 }
 

@@ -5,6 +5,8 @@ import { type DataOperation, meetingOf, operationTexts } from '../../src/model/d
 import { repository } from './fake-restic.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
 import { machineWith } from './volume-backups.ts';
+import { applicationScheduleOf } from '../../src/cluster/decide/locations/rescue.ts';
+import { standbyStatuses } from '../../src/cluster/decide/standby/status.ts';
 
 // Each command meets each operation, which the test keeps at work by holding its lock.
 
@@ -113,7 +115,7 @@ async function removeDuringRestore(operator: Operator): Promise<void> {
   await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --keep 1 --application app --init");
   await flotilla(operator, 'backup run all');
   const parts = partsOf(operator);
-  const place = parts.queries.applicationScheduleOf('app').source.repository.RESTIC_REPOSITORY;
+  const place = applicationScheduleOf(parts.queries.view(), 'app').source.repository.RESTIC_REPOSITORY;
   using lock = await lockData(parts, { operation: 'reading', subject: `repository ${place}` });
   await flotilla(operator, 'backup run all', { interruptMs: heldMs });
   if (repository.removed.length > 0) world.fail('backup', 'a backup was removed while it was read');
@@ -127,7 +129,9 @@ async function nextCopy(operator: Operator): Promise<string> {
   const sinceMs = clock.nowMs();
   void (await schedules.standbys()).markOutdated([volume]);
   const isMade = () =>
-    queries.standbys(sinceMs).some((one) => one.volume === volume && one.timeMs > sinceMs);
+    standbyStatuses(queries.view(), sinceMs).some(
+      (one) => one.volume === volume && one.timeMs > sinceMs,
+    );
   await operator.world.pass(4 * heldMs, isMade);
   return isMade() ? 'ok' : 'failed';
 }

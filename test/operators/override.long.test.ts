@@ -3,6 +3,7 @@ import { scene } from './scene.ts';
 import { changeOverride } from '../../src/api/overrides.ts';
 import { clientOn } from './releases/fake-process.ts';
 import { files } from './memory-files.ts';
+import { summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 
 vi.mock('../../src/actions/projects/source-process.ts', () => import('./releases/fake-process.ts'));
 // The simulation has no proxy.
@@ -143,7 +144,9 @@ describe('an override file', () => {
         if (event.kind === 'change' && event.event.id?.startsWith('Container')) return;
     };
     await Promise.all([leave(), world.pass(120_000)]);
-    expect(cluster.leader.daemon.parts.queries.revisions('app')[0].result).toBe('failed');
+    expect(summarizeRevisions(cluster.leader.daemon.parts.queries.view(), 'app')[0].result).toBe(
+      'failed',
+    );
     expect(await run('override show app')).toBe(withCache.trim());
   });
 

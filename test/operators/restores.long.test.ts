@@ -4,6 +4,7 @@ import { putRecord } from '../../src/cluster/state/records.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { runCommand } from './command.ts';
+import { applicationData } from '../../src/cluster/decide/locations/application-data.ts';
 
 const fake = vi.hoisted(() => ({ backup: null, stepError: null, step: null }));
 vi.mock('../../src/actions/app-backups/repository.ts', () => ({ archiveOf: () => ({ variables: {} }) }));
@@ -33,7 +34,7 @@ async function deployed(service: object, ...roles: 'worker'[]) {
   write({ db: service }, named);
   await run('compose up -d');
   const { queries, manager } = cluster.leader.daemon.parts;
-  fake.backup = { ...queries.applicationData('app'), parts: [], variables: {} };
+  fake.backup = { ...applicationData(queries.view(), 'app'), parts: [], variables: {} };
   fake.stepError = null;
   fake.step = null;
   /** Leaves the record of a restore that has lost its command after the exchange. */
@@ -248,7 +249,7 @@ test('a restore waits until the services are healthy, or have finished', async (
     named,
   );
   await run('compose up -d');
-  fake.backup = { ...fake.backup, ...queries.applicationData('app'), parts: [] };
+  fake.backup = { ...fake.backup, ...applicationData(queries.view(), 'app'), parts: [] };
   expect(await run('compose restore')).toMatch(/Restored[^]*app-db-1 {2}Healthy/);
 });
 

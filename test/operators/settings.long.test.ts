@@ -3,6 +3,7 @@ import { scene } from './scene.ts';
 import { deploy } from '../../src/deploy/deploy.ts';
 import { files } from './memory-files.ts';
 import { clientOn } from './releases/fake-process.ts';
+import { summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 
 vi.mock('../../src/actions/projects/source-process.ts', () => import('./releases/fake-process.ts'));
 vi.mock('../../src/cli/open-input.ts', async (real) => ({
@@ -59,15 +60,15 @@ describe('a rollback', () => {
     await run('rollback -p app', machines[1]);
     expect(state()).toEqual({ web: { CODE: '1', KEY: 'new' }, cache: { OF: 'override' } });
     expect(running().find((one) => one.service === 'web').version).toBe(1);
-    expect(queries().revisions('app').slice(0, 4)).toMatchObject([
+    expect(summarizeRevisions(queries().view(), 'app').slice(0, 4)).toMatchObject([
       { restores: 1, result: 'succeeded' },
       { hasNewCode: false, newSettings: ['the override file'] },
       { hasNewCode: false, newSettings: ['KEY'] },
       { hasNewCode: true, newSettings: [] },
     ]);
-    expect(JSON.stringify(queries().revisions('app', { isViewer: true })[2].newSettings)).not.toContain(
-      'KEY',
-    );
+    expect(
+      JSON.stringify(summarizeRevisions(queries().view(), 'app', { isViewer: true })[2].newSettings),
+    ).not.toContain('KEY');
   });
 
   test('keeps a generated password that only a .env has, and takes the other variables back', async () => {

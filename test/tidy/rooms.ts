@@ -46,8 +46,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'agent',
     'membership',
     'signing',
-    'cluster/state/records',
-    'cluster/lower/compose-hash',
+    'cluster',
   ],
   server: ['base', 'model', 'api', 'docker', 'os', 'trust', 'wire', 'rpc', 'membership', 'actions'],
   daemon: [

@@ -37,13 +37,16 @@ import { saveImages } from './save-images.ts';
 import { surveyNodes } from './survey.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { saveContents } from './file-contents.ts';
+import {
+  applicationData,
+  type ApplicationData,
+} from '../../cluster/decide/locations/application-data.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
   readonly project: string;
   readonly user?: Principal | undefined;
 };
-type Data = ReturnType<Queries['applicationData']>;
-type Piece = Data['pieces'][number];
+type Piece = ApplicationData['pieces'][number];
 type Saving = NotingCommand & {
   readonly archive: Archive;
   readonly wanted: Wanted;
@@ -87,7 +90,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
   const saved: (readonly [Part, Saved])[] = [];
   for (const [nodeId, pieces] of Map.groupBy(survey.pieces, (one) => one.nodeId))
     saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
-  if (context.queries.applicationData(project).revision !== data.revision)
+  if (applicationData(context.queries.view(), project).revision !== data.revision)
     throw backupFailure(
       `${project} was deployed during the backup, so its data may not fit its revision`,
       'run the command again',
@@ -156,11 +159,15 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
 export async function openFor(
   command: Command,
   wanted: Wanted,
-): Promise<{ readonly archive: Archive; readonly data: Data; readonly missing: readonly string[] }> {
+): Promise<{
+  readonly archive: Archive;
+  readonly data: ApplicationData;
+  readonly missing: readonly string[];
+}> {
   const { context } = command;
   const { project, user } = wanted;
   checkPause(wanted);
-  const data = context.queries.applicationData(project);
+  const data = applicationData(context.queries.view(), project);
   if (isLimited(user)) {
     if (wanted.series !== undefined)
       throw new AppError({
@@ -368,7 +375,7 @@ export function containerOf(
   );
 }
 
-function warnOfSystemPaths(command: Command, { deployment, pieces }: Data): void {
+function warnOfSystemPaths(command: Command, { deployment, pieces }: ApplicationData): void {
   const claimed = claimedPaths(Object.values(deployment.project.services));
   for (const path of new Set(pieces.flatMap((one) => (one.kind === 'path' ? one.name : []))))
     if (isSystemPath(path) && !claimed.includes(path))

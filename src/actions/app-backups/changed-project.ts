@@ -10,6 +10,8 @@ import { readPlainFile } from '../../os/plain-file.ts';
 import type { Caller } from '../caller.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
+import { summarizeRevisions } from '../../cluster/decide/rollback.ts';
 
 /**
  * Names the files of the project that differ from the backup, because the next `up` would deploy them again. Those of
@@ -28,8 +30,10 @@ export function warnOfChangedProject(
     isConfined,
   } = deployment;
   if (saved === undefined || commit !== undefined) return;
-  const last = queries.revisions(name).find((one) => (one.restores ?? one.restoredFrom) === undefined);
-  const deployed = last && queries.storedRevision(name, last.number)?.source;
+  const last = summarizeRevisions(queries.view(), name).find(
+    (one) => (one.restores ?? one.restoredFrom) === undefined,
+  );
+  const deployed = last && storedRevision(queries.view(), name, last.number)?.source;
   // A deployer must not choose what root reads.
   const isHere =
     !isLimited(user) &&

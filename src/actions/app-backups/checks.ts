@@ -1,7 +1,6 @@
 import type { BackupStep, BackupStepResult } from '../../api/app-backups.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isWithin } from '../../base/absolute-path.ts';
-import type { Queries } from '../../manager/queries.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
@@ -11,11 +10,11 @@ import type { Caller } from '../caller.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { type Command, requireReady } from '../data-steps/command.ts';
 import { claimedFor, type Target, targetsOf } from './targets.ts';
+import type { ApplicationData } from '../../cluster/decide/locations/application-data.ts';
 
 /* The checks of a restore on the nodes. A backup, a dry run and a rehearsal run them, too. */
 
 type Place = Pick<Target, 'nodeId' | 'place'>;
-type Data = ReturnType<Queries['applicationData']>;
 type Question = Omit<Extract<BackupStep, { readonly kind: 'inspect' }>, 'kind' | 'place'>;
 
 /** `sharers`: the containers of other applications that mount the place. null: its node is too old to tell. */
@@ -116,10 +115,17 @@ function reportConcerned(
  * Before a backup: warns of the paths that a restore would refuse, and adds the read-only paths that are on the disk.
  * The backup does without one that can't be saved, because the revision may have a copy.
  */
-export async function withCheckedPaths(command: Command, data: Data, repository: string): Promise<Data> {
+export async function withCheckedPaths(
+  command: Command,
+  data: ApplicationData,
+  repository: string,
+): Promise<ApplicationData> {
   const { project } = data.deployment;
   const claimed = claimedPaths(Object.values(project.services));
-  const inspect = ({ nodeId, name }: Data['pieces'][number]): ReturnType<typeof inspectPlace> =>
+  const inspect = ({
+    nodeId,
+    name,
+  }: ApplicationData['pieces'][number]): ReturnType<typeof inspectPlace> =>
     inspectPlace(
       command,
       { project: project.name, nodeId, place: { kind: 'path', name } },

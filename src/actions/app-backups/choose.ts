@@ -31,6 +31,7 @@ import { warnOfPasswords, withRecipeLoads } from './passwords.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import { applicationData } from '../../cluster/decide/locations/application-data.ts';
 
 type Wanted = {
   readonly project: string;
@@ -150,7 +151,7 @@ function inDirectoryOf(backup: Manifest, deployment: Manifest['deployment']): Ma
 /** null: the application is not deployed, or is one that no backup can have. */
 function presentOf({ context }: Command, project: string): Pick<Manifest, 'deployment'> | null {
   try {
-    return context.queries.applicationData(project);
+    return applicationData(context.queries.view(), project);
   } catch (error) {
     if (isAppError(error)) return null;
     throw error;
@@ -196,7 +197,7 @@ function dataAlone(command: Command, saved: Manifest, project: string): Manifest
       `${project} is not deployed, so its data has no place`,
       `in the directory of its compose file, first run: flotilla compose -p ${project} create`,
     );
-  const { deployment } = context.queries.applicationData(project);
+  const { deployment } = applicationData(context.queries.view(), project);
   const parts = saved.parts.flatMap((one) => {
     const part = partIn(deployment.project, one, original);
     const names = [part?.name ?? ''];

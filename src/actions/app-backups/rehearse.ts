@@ -20,6 +20,7 @@ import { clusterVolumes } from '../data-steps/cluster-volumes.ts';
 import { checkRestore, sourceOf } from './restore-backup.ts';
 import { restoreFrom } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
+import { applicationData } from '../../cluster/decide/locations/application-data.ts';
 
 type Wanted = RehearsalPlan & {
   readonly from: string;
@@ -96,7 +97,7 @@ export async function rehearseRestore(
 async function requireImages(command: Command, from: string, { images }: Manifest): Promise<void> {
   const { context, signal } = command;
   const credentials = credentialsOf(
-    loginsOfApplication(context, context.queries.applicationData(from).deployment.project),
+    loginsOfApplication(context, applicationData(context.queries.view(), from).deployment.project),
   );
   for (const reference of new Set(Object.values(images).flatMap((one) => one.digest ?? [])))
     await context.engine.images.probe({ reference, credentials, signal }).catch((error: unknown) => {

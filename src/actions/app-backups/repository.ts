@@ -19,6 +19,7 @@ import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
+import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -50,7 +51,7 @@ export function archiveOf(
   const { context, signal } = command;
   const place = given['RESTIC_REPOSITORY'] ?? '';
   const scheduled =
-    place === '' ? context.queries.applicationScheduleOf(project)?.source.repository : undefined;
+    place === '' ? applicationScheduleOf(context.queries.view(), project)?.source.repository : undefined;
   const variables = scheduled ?? given;
   checkInput({ repository: variables });
   if (isLimited(user) && scheduled === undefined) {

@@ -30,6 +30,7 @@ import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from '
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { claimedFor } from './targets.ts';
 import { loadContents } from './file-contents.ts';
+import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 
 type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
 
@@ -85,7 +86,7 @@ export async function restoreApplication(
   });
   if (source.backup.missing === undefined && !isDataOnly && hasSavedData(source.backup))
     await noteBackup(command, `proved/${from}`, []);
-  if (from === project && context.queries.applicationScheduleOf(project) === undefined)
+  if (from === project && applicationScheduleOf(context.queries.view(), project) === undefined)
     warn(command, `${project} has no backup schedule (to create one: flotilla backup schedule --help)`);
 }
 

@@ -38,6 +38,8 @@ import { ask, warn } from '../data-steps/backup-steps.ts';
 import { claimedFor, type Target, targetsOf } from './targets.ts';
 import { absentVolumes } from '../data-steps/cluster-volumes.ts';
 import { noteRestore } from '../revisions/data-restores.ts';
+import { awaitsLostData } from '../../cluster/decide/locations/lost-data.ts';
+import { dataOf } from '../../cluster/decide/data.ts';
 
 /** Where an application and its data come from. */
 export type RestoreSource = {
@@ -188,7 +190,10 @@ async function replace(restoring: Restoring): Promise<void> {
       services.map((one) => [
         one.name,
         // An undo must not start a service on the empty volume that this restore gives it.
-        { replicas: one.replicas, isRunning: one.desired === 'running' && !queries.awaitsRestore(one) },
+        {
+          replicas: one.replicas,
+          isRunning: one.desired === 'running' && !awaitsLostData(queries.view(), one),
+        },
       ]),
     ),
   }));
@@ -271,7 +276,7 @@ export async function tryDeployment(
     // A service with lost data only gets a node once the record says `changing`.
     const isWaiting = queries
       .services(source.backup.deployment.project.name)
-      .some(queries.awaitsRestore);
+      .some((one) => awaitsLostData(queries.view(), one));
     const isUnplaced = isAppError(error) && isOnlyCause('CLUSTER_NO_NODE', [error, ...error.reasons]);
     if (!isWaiting || !isUnplaced) throw error;
   }
@@ -371,7 +376,11 @@ async function createExternal({
     note(({ created }) => ({ created: [...created, one] }));
   for (const kind of ['secret', 'config'] as const)
     for (const one of backup.external[kind])
-      if (!queries.data(kind).some(({ name, projectName }) => name === one.name && projectName === null))
+      if (
+        !dataOf(queries.view(), kind).some(
+          ({ name, projectName }) => name === one.name && projectName === null,
+        )
+      )
         await noteCreated({ kind, id: await resources.createData({ kind, ...one }) });
   const { project } = backup.deployment;
   const used = usedKeys(project);

@@ -7,11 +7,11 @@ import { ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
 import { isLogOfMountedFile, isScratchPath, logAdvice, ownFiles } from '../../model/data/own-files.ts';
 import { supports } from '../../model/node-version.ts';
 import { pathExists } from '../../os/files.ts';
-import type { Queries } from '../../manager/queries.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
+import type { ApplicationData } from '../../cluster/decide/locations/application-data.ts';
 
-type Piece = ReturnType<Queries['applicationData']>['pieces'][number];
+type Piece = ApplicationData['pieces'][number];
 
 /** Less than this is usually a cache, a log or compiled code. */
 const largeBytes = 10_000_000;

@@ -13,6 +13,7 @@ import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
+import { memberVolumes } from '../../cluster/decide/members/member-volumes.ts';
 
 /** `labels`: for a volume that its node does not have yet. */
 export type Target = {
@@ -47,7 +48,7 @@ export async function targetsOf(
     Object.entries(service?.refs.volumes ?? {}).find(
       ([, id]) => queries.get('volume', id)?.name === part.name,
     ) ?? [];
-  const members = service === undefined ? [] : queries.memberVolumes(service, key);
+  const members = service === undefined ? [] : memberVolumes(queries.view(), service, key);
   const targets = members.flatMap(({ volume: { name, labels }, nodeId, task }): Target[] =>
     nodeId === null
       ? []

@@ -40,6 +40,9 @@ import {
 import { notAdmitted, provenNode, returningNode } from '../admit-caller.ts';
 import { serveRelay } from '../../membership/relay.ts';
 import { removeFormerSelves, renewOutdatedMember } from './returning-managers.ts';
+import { imagesOfNode } from '../../cluster/view/assignment.ts';
+import { remainingOn } from '../../cluster/decide/departures/remaining.ts';
+import { unneededImages } from '../../cluster/decide/unneeded-images.ts';
 
 /** What managers do for other nodes. */
 export const betweenNodeActions: readonly Action[] = [
@@ -147,7 +150,9 @@ export const betweenNodeActions: readonly Action[] = [
   managerAction(announceShutdown, async ({ noteShutdown, queries }, { body }, caller) => {
     const { nodeId } = provenNode(caller);
     await noteShutdown(nodeId, body.isStopping);
-    const movingCount = queries.remainingOn(nodeId).filter((one) => one.state === 'moving').length;
+    const movingCount = remainingOn(queries.view(), nodeId).filter(
+      (one) => one.state === 'moving',
+    ).length;
     const isInDns = queries
       .records(keptNames)
       .some(({ value }) =>
@@ -158,12 +163,12 @@ export const betweenNodeActions: readonly Action[] = [
   managerAction(findUnneededImages, async ({ queries }, { body }, { nodeId }) => {
     if (queries.get('node', nodeId) === null)
       throw notAdmitted('this node was removed from the cluster');
-    return { ids: queries.unneededImages(body.images) };
+    return { ids: unneededImages(queries.view(), body.images) };
   }),
   managerAction(provideImage, async (context, { id }, caller) => {
     const { nodeId: node } = caller;
     const { queries } = context;
-    const image = queries.assignedImages(node).get(id);
+    const image = imagesOfNode(queries.view(), node).get(id);
     // NOTE: a worker must not read the images of other nodes' containers.
     if (image === undefined)
       throw notAdmitted('no container that is assigned to this node uses the image');

@@ -27,6 +27,11 @@ import { specOf } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
 import { withoutEtcd } from './between-nodes.ts';
+import { dataOnNode } from '../../cluster/decide/locations/node-data.ts';
+import { remainingOn } from '../../cluster/decide/departures/remaining.ts';
+import { removalCommand, returnedNode } from '../../cluster/decide/nodes.ts';
+import { rescuesOf, type Rescue } from '../../cluster/decide/locations/rescue.ts';
+import { staysOnVacatedNode } from '../../cluster/decide/node-bindings.ts';
 
 /** The nodes of the cluster and their tasks. */
 export const nodeActions: readonly Action[] = [
@@ -59,12 +64,12 @@ export const nodeActions: readonly Action[] = [
     const { role, memberId } = found;
     // After `swarm leave --force`, its store is no longer a member.
     const hasLeft = role === 'manager' && memberId !== undefined && store.wasRemoved(memberId);
-    const heir = queries.heirOf(found);
+    const heir = returnedNode(queries.view(), found);
     const heirVolumes =
       heir === null ? undefined : await volumeNames(context.node(heir.id), caller.signal);
-    const rescues = queries
-      .rescues(found)
-      .filter(({ data }) => heirVolumes?.includes(data.name) !== true);
+    const rescues = rescuesOf(queries.view(), found).filter(
+      ({ data }) => heirVolumes?.includes(data.name) !== true,
+    );
     await control.removeNode(found.id, { isForced: force === true, hasLeft, heirVolumes });
     if (rescues.length > 0) caller.warn(lossWarning(queries, found, rescues));
     return null;
@@ -99,8 +104,10 @@ function inspect(context: ManagerContext, reference: string, caller: Caller): No
   const node = find(context, reference, caller);
   return {
     ...summaryOf(context, node, caller),
-    data: context.queries.dataOnNode(node),
-    ...(node.availability === 'drain' ? { remaining: context.queries.remainingOn(node.id) } : {}),
+    data: dataOnNode(context.queries.view(), node),
+    ...(node.availability === 'drain'
+      ? { remaining: remainingOn(context.queries.view(), node.id) }
+      : {}),
   };
 }
 
@@ -184,17 +191,15 @@ export function taskSummary(queries: Queries, task: TaskObject): TaskSummary {
     isOutdated:
       service !== null && (service.specHash !== task.specHash || service.forceCount > task.forceCount),
     ...(task.reserved === undefined ? {} : { reserved: task.reserved }),
-    isBound: queries.isBound(task),
-    error: status.error ?? (node && outdatedStatus(node, task, () => queries.removalCommand(node))),
+    isBound: staysOnVacatedNode(queries.view(), task),
+    error:
+      status.error ??
+      (node && outdatedStatus(node, task, () => removalCommand(queries.view(), node).text)),
     ports: task.ports,
   };
 }
 
-function lossWarning(
-  queries: Queries,
-  { hostname }: NodeObject,
-  rescues: ReturnType<Queries['rescues']>,
-): string {
+function lossWarning(queries: Queries, { hostname }: NodeObject, rescues: readonly Rescue[]): string {
   const what = rescues.map(({ data, source }) => `${dataText(data)} from ${source}`).join(' and ');
   const commands = [...new Set(rescues.map((one) => one.command))].join('; ');
   const lost = queries.all('volume').flatMap((one) => (awaitsRestore(one) ? one.name : []));

@@ -20,6 +20,7 @@ import { permissionOf, roles, root } from '../../model/access/user.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { ManagerContext } from '../context.ts';
 import { checkPools, notLocked, required } from './swarm.ts';
+import { heartbeatMsOf } from '../../cluster/decide/node-health.ts';
 
 /** The leader creates join tokens, and changes the settings. */
 export const swarmSettingActions: readonly Action[] = [
@@ -61,7 +62,7 @@ export const swarmSettingActions: readonly Action[] = [
       settings: {
         isAutolocked: admission.unlockKey() !== null,
         certificateMs: trust?.certificateMs ?? certificateMsUsual,
-        heartbeatMs: queries.heartbeatMs(),
+        heartbeatMs: heartbeatMsOf(queries.view()),
         tuning: { ...tuning, addressPools: poolsOf(cluster), snapshotEntries, trailingEntries },
       },
       certificate: admission.caCertificate(),

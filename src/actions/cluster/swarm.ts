@@ -41,6 +41,7 @@ import { containersToLose, refuseToJoin, refuseToLose } from './own-containers.t
 import { askToReturn, inCluster } from '../../membership/rejoin.ts';
 import { explainNoSession, lostAddressOf } from '../../membership/own-place.ts';
 import { parseToken } from '../../trust/join-token.ts';
+import { heartbeatMsOf } from '../../cluster/decide/node-health.ts';
 
 export const swarmActions: readonly Action[] = [
   action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd, clock, net }) => ({
@@ -51,7 +52,7 @@ export const swarmActions: readonly Action[] = [
     managers: [...(membership?.now.managers ?? [])],
     address: membership?.now.advertiseAddress ?? null,
     ...(membership === null ? {} : { isReady: daemon.isIntroduced() && !waitsForVote(manager) }),
-    ...(membership === null || manager === null ? {} : { heartbeatMs: queries.heartbeatMs() }),
+    ...(membership === null || manager === null ? {} : { heartbeatMs: heartbeatMsOf(queries.view()) }),
     ...(membership === null ? {} : { noSession: explainNoSession(membership, clock.nowMs()) }),
     ...(membership === null ? {} : { awaitsTunnel: await net.paths.awaitsTunnel() }),
     ...(etcd === undefined ? {} : etcdStatus(etcd)),

@@ -2,6 +2,7 @@ import { isPermitted } from '../../model/confine/permits.ts';
 import { nodesLacking } from '../../model/node-version.ts';
 import type { Context } from '../context.ts';
 import { type Holdings, permitsOf } from './holdings.ts';
+import { pathsInPlace } from '../../cluster/lower/project-files.ts';
 
 type Parts = Pick<Context, 'queries' | 'daemon'>;
 
@@ -26,7 +27,7 @@ export function staysInPlace(holdings: Holdings, projectName: string): (path: st
         data.flatMap((one) => (one.projectName === projectName ? one.source : [])),
       ),
   );
-  const mounted = holdings.queries.pathsInPlace(projectName);
+  const mounted = [...new Set(holdings.queries.services(projectName).flatMap(pathsInPlace))];
   return (value) =>
     withData.has(value) || mounted.includes(value) || isPermitted(permits, { kind: 'path-ro', value });
 }

@@ -15,6 +15,7 @@ import { type Holdings, knownProjects, permitsOf, projectOfService } from './hol
 import { isHeldBack, routeOwnerOf } from '../../model/ingress/moved-routes.ts';
 import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
 import { Owners } from '../access/owners.ts';
+import { dataOf } from '../../cluster/decide/data.ts';
 
 /** `isBuiltByOther`: the permit is for the name of another application's image, which could no longer be deployed. */
 export type Lacking = Permit & {
@@ -182,7 +183,7 @@ export class Reach {
 
   /** `external` finds the one that no application has deployed. Otherwise, the project makes its own. */
   #ownerOfData(kind: 'secret' | 'config', name: string): string | null {
-    const named = this.#queries.data(kind).filter((one) => one.name === name);
+    const named = dataOf(this.#queries.view(), kind).filter((one) => one.name === name);
     const external = named.find((one) => one.projectName === null);
     if (external !== undefined) return this.#owners.of(external);
     return named.some((one) => this.#isOwn(one.projectName))

@@ -3,14 +3,14 @@ import type { Queries } from '../../manager/queries.ts';
 import { macOf } from '../../model/node-network.ts';
 import { isStandalone, requestKey } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { specOf, versionOf } from './summaries.ts';
+import { specOf, versionOfTask } from './summaries.ts';
 
 type Endpoints = InspectedContainer['NetworkSettings']['Networks'];
 type Addresses = Omit<InspectedContainer['NetworkSettings'], 'Ports' | 'SandboxKey' | 'Networks'>;
 
 /** The networks of a container by name, as `inspect` shows them; that of eth0 first. */
 export function endpointsOf(queries: Queries, task: TaskObject | null): Endpoints {
-  const service = task === null ? undefined : versionOf(queries, task);
+  const service = task === null ? undefined : versionOfTask(queries, task);
   const keys = new Map(Object.entries(service?.refs.networks ?? {}).map(([key, id]) => [id, key]));
   const prefixOf = (subnet: string | null | undefined): number => Number(subnet?.split('/')[1] ?? 0);
   const links = service?.spec.external_links ?? [];

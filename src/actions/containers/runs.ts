@@ -20,12 +20,17 @@ import { credentialsOf } from '../images/image-transfers.ts';
 import { loginsFor } from '../revisions/logins.ts';
 import { ofProject } from '../projects/deploy.ts';
 import { up } from '../projects/deployment/up.ts';
+import { nodeOfRun } from '../../cluster/decide/locations/run-node.ts';
 
 export const runActions: readonly Action[] = [
   managerAction(runContainer, async (context, { body: { container, logins = [], ...how } }, caller) => {
     const credentials = credentialsOf(logins);
     const project = { name: '', services: { own: container.service } };
-    const nodeId = context.queries.nodeOfRun({ project, run: { service: 'own' } }, context.nodeId);
+    const nodeId = nodeOfRun(
+      context.queries.view(),
+      { project, run: { service: 'own' } },
+      context.nodeId,
+    );
     return serving({ ...caller, context, ...how, logins, runNodeId: nodeId }, async (report) => {
       if (container.name !== null) checkFreeName(context, container.name);
       return standaloneDeployment({ ...context, nodeId }, container, { ...caller, credentials, report });
@@ -35,7 +40,7 @@ export const runActions: readonly Action[] = [
     runService,
     async (context, { project, body: { deployment, logins: given, ...how } }, caller) => {
       const logins = loginsFor(context, { deployment, logins: given });
-      const runNodeId = context.queries.nodeOfRun(deployment, context.nodeId);
+      const runNodeId = nodeOfRun(context.queries.view(), deployment, context.nodeId);
       return serving({ ...caller, context, ...how, logins, runNodeId }, async () => {
         const wanted = ofProject(deployment, project);
         return how.isAttached || runNodeId !== context.nodeId ? runOnNode(wanted, runNodeId) : wanted;

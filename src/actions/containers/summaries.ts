@@ -12,6 +12,7 @@ import { ambiguousContainer, notFound } from '../not-found.ts';
 import { labelsOf } from './container-labels.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import { tasksNamed } from '../../model/services/references.ts';
+import { versionOf } from '../../cluster/decide/versions.ts';
 
 type SummarizeOptions = {
   readonly engine: Engine;
@@ -193,12 +194,12 @@ function lastKnownState({ state, startedMs }: TaskObject['status']): ContainerSu
 
 /** The task's own version of its service, which may be an old one; undefined if the service was removed. */
 export function specOf(queries: Queries, task: TaskObject): Service | undefined {
-  return versionOf(queries, task)?.spec;
+  return versionOfTask(queries, task)?.spec;
 }
 
-export function versionOf(queries: Queries, task: TaskObject): ServiceVersion | undefined {
+export function versionOfTask(queries: Queries, task: TaskObject): ServiceVersion | undefined {
   const service = queries.get('service', task.serviceId);
-  return service === null ? undefined : (queries.versionOf(service, task) ?? service);
+  return service === null ? undefined : (versionOf(service, task) ?? service);
 }
 
 /** Also if it has not connected since a restore: the status of its tasks is that in the backup. */

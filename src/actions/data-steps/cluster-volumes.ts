@@ -11,6 +11,8 @@ import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { ask } from './backup-steps.ts';
 import { anyReplica } from '../../model/backups/manifest.ts';
+import { servicesUsing, userNames } from '../../cluster/decide/users.ts';
+import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 
 type Found = Pick<ClusterVolume, 'name' | 'labels' | 'isInUse' | 'isKept' | 'sizeBytes'> & {
   readonly nodeId: string | null;
@@ -61,13 +63,13 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
       labels,
       nodeId,
       sizeBytes: null,
-      isInUse: queries.users('volumes', id) !== '',
+      isInUse: userNames(servicesUsing(queries.view(), 'volumes', id)) !== '',
     }));
   const backups = queries
     .records(lastBackupRecords)
     .map(({ key, value }) => ({ ...value, isRestored: key.startsWith('restored/') }))
     .toSorted((a, b) => b.timeMs - a.timeMs);
-  const standbys = queries.standbys(context.clock.nowMs());
+  const standbys = standbyStatuses(queries.view(), context.clock.nowMs());
   const all = [...found, ...unseen].map(({ nodeId, origin, ...one }): ClusterVolume => {
     const record = records.find(({ name }) => name === one.name);
     const owner = queries.get('service', one.labels[slotLabel]?.split('/')[0] ?? '');

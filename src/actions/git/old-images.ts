@@ -1,6 +1,7 @@
 import { isAppError } from '../../base/app-error.ts';
 import { imageRecords } from './records.ts';
 import type { Context, ManagerParts } from '../context.ts';
+import { unneededImages } from '../../cluster/decide/unneeded-images.ts';
 
 type Parts = Pick<Context, 'engine' | 'queries'> & { readonly manager: ManagerParts };
 
@@ -26,7 +27,7 @@ export async function removeOldImages(parts: Parts, project: string): Promise<vo
     .filter(({ id }) => built.includes(id) && !used.has(id))
     .map(({ id, tags, repoDigests }) => ({ id, names: [...tags, ...repoDigests] }));
   const removed: string[] = [];
-  for (const id of queries.unneededImages(held))
+  for (const id of unneededImages(queries.view(), held))
     try {
       await engine.images.remove(id, { force: true });
       removed.push(id);

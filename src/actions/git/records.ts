@@ -15,6 +15,7 @@ import {
 } from '../../model/git.ts';
 import { type Collection, collection } from '../../model/record.ts';
 import type { Queries } from '../../manager/queries.ts';
+import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 
 /** `id` tells it from an earlier source with the same name. */
 export type StoredSource = {
@@ -123,7 +124,7 @@ export function requestRun(table: RecordTable, project: string, request: RunRequ
 export function shownRuns(queries: Queries, project: string): readonly GitRun[] {
   return withRollback(
     queries.record(runRecords, project)?.value ?? [],
-    queries.workingRevision(project),
+    workingRevision(queries.view(), project),
   );
 }
 

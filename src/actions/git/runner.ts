@@ -26,6 +26,7 @@ import { CommitRun, type GitParts, noteServer } from './run-commit.ts';
 import type { RunLog } from './run-log.ts';
 import { StatusReporter } from './statuses/status-reporter.ts';
 import type { Senders } from './uploads/senders.ts';
+import { awaitsItsData } from '../../cluster/decide/locations/rescue.ts';
 
 const runsAtOnceMax = 4;
 /** So that production never waits for previews alone. */
@@ -199,7 +200,7 @@ export class GitRunner {
       (source.settings.pollMs ?? 0) > 0 || this.#runsOf(project)[0]?.ending === 'unreachable';
     if (!isWanted || queries.record(pauseRecords, project) !== null) return;
     // The repository is usually newer than a restored store. A run would fail, and its undoing would break the restore.
-    if (queries.awaitsItsData(project)) return;
+    if (awaitsItsData(queries.view(), project)) return;
     const { result: commit, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
       one.tip(),
     );

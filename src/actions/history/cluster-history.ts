@@ -9,6 +9,7 @@ import type { ManagerContext } from '../context.ts';
 import { recentProblems } from '../problems/survey.ts';
 import type { Entry, Question } from './tables.ts';
 import { dataRestoresOf } from '../revisions/data-restores.ts';
+import { summarizeRevisions } from '../../cluster/decide/rollback.ts';
 
 type Wanted = { readonly [key in keyof Question]?: Question[key] | undefined };
 type Deployment = Extract<Incident, { readonly kind: 'deployment' }>;
@@ -106,9 +107,8 @@ function mergedSeries(all: readonly Series[]): Series[] {
 
 function deploymentsOf({ queries }: ManagerContext, project: string): Deployment[] {
   if (queries.get('project', project) === null) return [];
-  return queries
-    .revisions(project)
-    .map(({ number, deployedMs, result, subject, restores, restoredFrom }) => ({
+  return summarizeRevisions(queries.view(), project).map(
+    ({ number, deployedMs, result, subject, restores, restoredFrom }) => ({
       kind: 'deployment',
       timeMs: deployedMs,
       revision: number,
@@ -116,7 +116,8 @@ function deploymentsOf({ queries }: ManagerContext, project: string): Deployment
       ...(subject !== undefined && { subject }),
       ...(restores !== undefined && { restores }),
       ...(restoredFrom !== undefined && { restoredFrom }),
-    }));
+    }),
+  );
 }
 
 /** Describing a revision compares all of its services, so each is only described until its deployment has ended. */

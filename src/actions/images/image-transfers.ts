@@ -22,6 +22,7 @@ import type { ProgressEvent } from '../../model/progress.ts';
 import { type Action, action } from '../action.ts';
 import { EventQueue } from '../event-queue.ts';
 import { importSettings } from './import-settings.ts';
+import { neededImages } from '../../cluster/decide/revisions.ts';
 
 export const imageTransferActions: readonly Action[] = [
   action(tagImage, async ({ engine }, { name, target }) => {
@@ -46,7 +47,7 @@ export const imageTransferActions: readonly Action[] = [
   }),
   action(imageHistory, ({ engine }, { name }) => engine.images.history(name)),
   action(pruneImages, ({ engine, queries }, { body }) =>
-    engine.images.prune(body, queries.keptImages()),
+    engine.images.prune(body, neededImages(queries.view())),
   ),
   action(checkLogin, async ({ engine }, { body }, { signal }) => {
     await engine.images.checkLogin(body.registry, secretsOf(body), signal);

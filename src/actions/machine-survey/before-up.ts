@@ -15,8 +15,9 @@ import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import type { CheckOptions } from '../projects/check-on-nodes.ts';
 import { isAtRest } from '../projects/needs.ts';
-import { surveyMsMax, findFiles, type ServiceClaims } from './find-files.ts';
+import { surveyMsMax, findFiles } from './find-files.ts';
 import { seedKey } from '../../model/data/file-keys.ts';
+import { claimsAfter, type ServiceClaims } from '../../cluster/decide/locations/claims.ts';
 
 export type Surveyed = Pick<PreparedDeployment, 'nodesWithFiles'> & {
   readonly warnings: readonly Warning[];
@@ -42,9 +43,9 @@ export async function surveyBeforeUp(
   { checked, signal }: CheckOptions,
 ): Promise<Surveyed> {
   const affected = new Set(checked.decision.services);
-  const all = context.queries
-    .claimsAfter(checked, deployment.project.name)
-    .filter(({ service }) => affected.has(service.name) && service.desired !== 'removed');
+  const all = claimsAfter(checked.view, checked.decision.changes, deployment.project.name).filter(
+    ({ service }) => affected.has(service.name) && service.desired !== 'removed',
+  );
   // The files in the directory of a shell travel to whichever node gets their path.
   const travels = ({ source }: { readonly source: string }): boolean =>
     deployment.isRemote !== true &&

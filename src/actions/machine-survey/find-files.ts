@@ -1,13 +1,11 @@
 import { listPathOnNode, type PathEntry } from '../../api/nodes.ts';
-import type { Queries } from '../../manager/queries.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
+import type { ServiceClaims } from '../../cluster/decide/locations/claims.ts';
 
 /** A node that needs longer is left out. */
 export const surveyMsMax = 3_000;
-
-export type ServiceClaims = ReturnType<Queries['claimsAfter']>[number];
 
 /**
  * The nodes on which a path has entries, each with the time of the last change; if there are none, those on which it is

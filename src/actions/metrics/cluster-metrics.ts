@@ -4,6 +4,7 @@ import type { ManagerParts, NodeParts } from '../context.ts';
 import { countedServices } from '../projects/counted-services.ts';
 import { type Metric, metricsOf, seconds } from './metric.ts';
 import { runMetrics } from './run-metrics.ts';
+import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 
 /** The state of the whole cluster, from this manager's copy of the store. */
 export function clusterMetrics({ queries, clock }: NodeParts, { records }: ManagerParts): Metric[] {
@@ -18,7 +19,7 @@ export function clusterMetrics({ queries, clock }: NodeParts, { records }: Manag
     ...serviceMetrics(queries),
     ...runMetrics(queries),
     ...metricsOf(
-      queries.standbys(clock.nowMs()),
+      standbyStatuses(queries.view(), clock.nowMs()),
       ({ projectName, volume }) => ({ project: projectName ?? '', volume }),
       [
         [

@@ -15,6 +15,8 @@ import { countedServices } from '../projects/counted-services.ts';
 import { survey } from './survey.ts';
 import { isUp } from '../../model/container.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
+import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
+import { mountRowsOf } from '../../cluster/decide/locations/mount-rows.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
 export async function describeStatus(
@@ -41,7 +43,7 @@ export async function describeStatus(
       code: 'CLUSTER_PROJECT_NOT_FOUND',
       message: `no such application: ${project}`,
       hint:
-        queries.applicationScheduleOf(project) === undefined
+        applicationScheduleOf(queries.view(), project) === undefined
           ? 'flotilla status lists all applications'
           : 'flotilla volume ls --kept lists its removed volumes; ' +
             `for its last backup: flotilla compose -p ${project} restore`,
@@ -87,7 +89,7 @@ export async function describeStatus(
       ({ type, name, untilMs }) =>
         untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
     );
-  const mounts = project === undefined ? [] : queries.mountRows(project);
+  const mounts = project === undefined ? [] : mountRowsOf(queries.view(), project);
   return {
     applications,
     ...(mounts.length === 0 ? {} : { mounts }),

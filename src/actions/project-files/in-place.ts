@@ -13,6 +13,8 @@ import { statFileSync } from '../../os/sync-files.ts';
 import { timeout } from '../../base/clock.ts';
 import { filledPathOf, hasFilesOf } from '../../model/data/file-keys.ts';
 import { pathsOf } from '../../model/data/mount-kinds.ts';
+import { pathsInPlace } from '../../cluster/lower/project-files.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 
 /* Compares the files that a shell on the server has deployed with those in its directory. */
 
@@ -30,7 +32,9 @@ export async function sameInPlaceOf(
   // A deployer must not get a container that mounts a path of the host.
   if (nodeId === undefined || isConfined === true || Object.keys(files).length === 0) return [];
   const same: string[] = [];
-  for (const path of queries.pathsInPlace(project.name).filter((one) => Object.hasOwn(files, one))) {
+  for (const path of [...new Set(queries.services(project.name).flatMap(pathsInPlace))].filter((one) =>
+    Object.hasOwn(files, one),
+  )) {
     const found = await unlessRefused(node(nodeId).call(digestPathOnNode, { body: { path } }, signal));
     if (found?.digest === files[path]?.digest) same.push(path);
   }
@@ -44,7 +48,7 @@ export async function outdatedCopies(context: Context, projectName: string): Pro
   const hasCopies = queries
     .services(projectName)
     .some(({ spec, refs }) => pathsOf(spec).some((one) => hasFilesOf(refs, one)));
-  const revision = hasCopies ? queries.storedRevision(projectName, null) : null;
+  const revision = hasCopies ? storedRevision(queries.view(), projectName, null) : null;
   if (
     nodeId === undefined ||
     revision?.source == null ||

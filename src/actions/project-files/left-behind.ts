@@ -6,6 +6,7 @@ import type { DataMove } from '../../model/data/data-hold.ts';
 import { projectDirsOf } from '../../model/data/mount-kinds.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
 import type { Context } from '../context.ts';
+import { unlistedPaths } from '../../cluster/lower/project-files.ts';
 
 /**
  * Refuses a move after which a service would lack files. A read-only directory above a moved path stays behind, so its
@@ -22,7 +23,9 @@ export async function refuseLeftFiles(
   );
   const unlisted = [...projectNames].flatMap((name) => {
     const dirs = projectDirsOf(queries.get('project', name) ?? { workingDir: '' });
-    return queries.unlistedPaths(name).filter((path) => dirs.some((dir) => isWithin(dir, path)));
+    return [...new Set(queries.services(name).flatMap(unlistedPaths))].filter((path) =>
+      dirs.some((dir) => isWithin(dir, path)),
+    );
   });
   const arriving = new Set(moved.flatMap(withParents));
   for (const path of arriving) {

@@ -9,6 +9,7 @@ import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Caller } from '../caller.ts';
 import { ownDirFor, staysInPlace } from '../confine/own-dir.ts';
 import type { ManagerContext } from '../context.ts';
+import { pathsInPlace } from '../../cluster/lower/project-files.ts';
 
 type Asked = {
   readonly project: string;
@@ -69,7 +70,11 @@ export async function placesOf(
   const unused = paths.filter((path) => used.every((one) => one.source !== path));
   const stays = isConfined
     ? staysInPlace(context, project)
-    : await withFilesOnNode(context, { paths: unused, mounted: queries.pathsInPlace(project) }, caller);
+    : await withFilesOnNode(
+        context,
+        { paths: unused, mounted: [...new Set(queries.services(project).flatMap(pathsInPlace))] },
+        caller,
+      );
   return { ownDir, dirs: [...new Set(dirs)], used, stays };
 }
 

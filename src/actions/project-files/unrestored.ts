@@ -5,9 +5,11 @@ import type { ChangeEvent } from '../../model/progress.ts';
 import type { Context } from '../context.ts';
 import { unlessRefused } from './in-place.ts';
 import { timeout } from '../../base/clock.ts';
+import { chosenRevision } from '../../cluster/decide/rollback.ts';
+import { unkeptFiles, type UnkeptFiles } from '../../cluster/decide/revisions/rollback-files.ts';
 
 type Parts = Pick<Context, 'queries' | 'node' | 'clock'>;
-type Asked = ReturnType<Parts['queries']['unkeptFiles']> & {
+type Asked = UnkeptFiles & {
   readonly project: string;
   readonly signal: AbortSignal;
 };
@@ -30,7 +32,7 @@ export async function unrestoredFiles(
   // A node that doesn't answer must not hold up a rollback.
   using late = timeout(parts.clock, answerMsMax);
   const asked = {
-    ...parts.queries.unkeptFiles(project, number),
+    ...unkeptFiles(parts.queries.view(), chosenRevision(parts.queries.view(), project, number)),
     project,
     signal: AbortSignal.any([signal, late]),
   };

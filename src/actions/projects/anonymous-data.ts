@@ -7,6 +7,8 @@ import type { ChangeEvent } from '../../model/progress.ts';
 import type { Change } from '../../model/transaction.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
+import { hostnamesOfProject } from '../../cluster/decide/locations/hostnames.ts';
+import { slotsToSetAside } from '../../cluster/decide/locations/set-aside.ts';
 
 /** An anonymous volume whose service was removed. `owner`: `PROJECT/SERVICE/SLOT`. */
 export type AbandonedVolume = Pick<ListedVolume, 'name' | 'createdMs'> & {
@@ -22,7 +24,7 @@ export async function protectedVolumesOf(
   context: ManagerContext,
   projectName: string,
 ): Promise<AnonymousVolume[]> {
-  const slots = context.queries.slotsToSetAside(projectName);
+  const slots = slotsToSetAside(context.queries.view(), projectName);
   return slots.length === 0
     ? []
     : (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
@@ -62,7 +64,9 @@ export async function* abandonedWarnings(
   const names = created.flatMap((one) => (one.run === undefined ? one.name : []));
   if (
     names.length === 0 ||
-    !queries.servicesWithFormerData(projectName).some((one) => names.includes(one))
+    !hostnamesOfProject(queries.view(), projectName)
+      .map((one) => one.serviceName)
+      .some((one) => names.includes(one))
   )
     return;
   const last = new Map((await abandonedVolumes(context)).map((one) => [one.owner + one.target, one]));

@@ -10,6 +10,7 @@ import { type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { heldPorts, hostNeeds } from './needs.ts';
+import { possibleNodesAfter } from './possible-nodes.ts';
 
 type Parts = AskingParts & Pick<Context, 'queries' | 'nodeId'>;
 
@@ -50,7 +51,7 @@ export async function checkOnNodes(
   const { queries } = parts;
   const held = heldPorts(queries, deployment.project.name);
   const deployed = new Map(queries.services(deployment.project.name).map((one) => [one.name, one.spec]));
-  const nodesFor = queries.possibleNodes(options.checked, deployment.project.name);
+  const nodesFor = possibleNodesAfter(options.checked, deployment.project.name);
   const questions = (
     needsOf: (name: string, service: Service, before?: Service) => Need[],
   ): Question[] =>

@@ -7,6 +7,7 @@ import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { type Action, action } from '../action.ts';
 import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
+import { contestedData } from '../../cluster/decide/locations/staying-writers.ts';
 
 /** The search blocks the daemon, and a database lies near the top of its mount. */
 const searchedEntriesMax = 2_000;
@@ -30,7 +31,7 @@ export async function findContestedDatabases(
   deployment: PreparedDeployment,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const searches = parts.queries.contestedData(deployment).map(async ({ source, nodeIds }) => {
+  const searches = contestedData(parts.queries.view(), deployment).map(async ({ source, nodeIds }) => {
     const results = await askNodes(parts, {
       nodes: parts.queries.all('node').filter(({ id }) => nodeIds.includes(id)),
       msMax: answerMsMax,

@@ -12,6 +12,7 @@ import { loginsFor } from '../revisions/logins.ts';
 import { describePlan, dryRunUp } from './deployment/dry-run.ts';
 import { rollback } from './deployment/rollback.ts';
 import { up } from './deployment/up.ts';
+import { asRollback } from '../../cluster/decide/revisions/code-rollback.ts';
 
 /** `compose up`, its plan, and both rollbacks. */
 export const deployActions: readonly Action[] = [
@@ -25,7 +26,7 @@ export const deployActions: readonly Action[] = [
     yield* (isDryRun ? dryRunUp : up)(
       context,
       { ...caller, logins },
-      { ...context.queries.asRollback(deployment), logins: storedLogins(logins), kept: null },
+      { ...asRollback(context.queries.view(), deployment), logins: storedLogins(logins), kept: null },
       body,
     );
   }),

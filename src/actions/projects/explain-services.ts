@@ -9,6 +9,7 @@ import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
 import { certificateLines } from '../certificates.ts';
 import type { Context, ManagerContext } from '../context.ts';
 import { failedProbe, readOutput } from '../logs/read-output.ts';
+import { explainService } from '../../cluster/decide/why.ts';
 
 type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'log' | 'manager'> &
   Partial<Pick<ManagerContext, 'schedules' | 'withheld'>>;
@@ -50,7 +51,7 @@ export async function explain(parts: ExplainParts, question: Question): Promise<
   const caveat = parts.manager?.store.leadership().leaderId === null ? [noLeaderText] : [];
   return [...chosen].map((serviceName) => {
     const facts = (isBrief: boolean): string[] => [
-      ...queries.explain({
+      ...explainService(queries.view(), {
         projectName,
         serviceName,
         nowMs: clock.nowMs(),

@@ -12,6 +12,8 @@ import { newestPin } from '../../model/services/references.ts';
 import { type ImageName, isNewer, type NamedImage } from '../images/node-tags.ts';
 import { startedServices } from './preflight.ts';
 import { type LookupParts, TagLookups } from './tag-lookups.ts';
+import { possibleNodesAfter } from './possible-nodes.ts';
+import { runningImage } from '../../cluster/decide/docker-clients/kept-copies.ts';
 
 type Options = {
   /** The node on which the user has built, pulled or loaded images. */
@@ -87,7 +89,9 @@ export class ImageChoice {
         given !== undefined ||
         (keptImages.has(serviceName) && service?.image != null) ||
         ((resolveImage ?? 'always') !== 'always' && service?.image?.digest != null);
-      const pin = isKept ? (given ?? (service && parts.queries.runningImage(service)) ?? null) : null;
+      const pin = isKept
+        ? (given ?? (service && runningImage(parts.queries.view(), service)) ?? null)
+        : null;
       return { serviceName, name, policy, service, isKept, pin, nodeId: null };
     });
   }
@@ -153,7 +157,6 @@ export class ImageChoice {
    * Errors: those of `refusalOf`, if an image has to be pulled and can't be found.
    */
   async fromRegistries(checked: CheckedDeployment): Promise<ChangeEvent[]> {
-    const { queries } = this.#parts;
     const staying = unchangedServices(checked, this.#deployed);
     const isUnknown = (one: Choice): boolean =>
       this.#isCluster && !this.#options.isDryRun && one.pin === null && !staying.has(one.serviceName);
@@ -161,7 +164,7 @@ export class ImageChoice {
     const problems: Diagnostic[] = [];
     const nodesFor =
       this.#isCluster && asking.length > 0
-        ? queries.possibleNodes(checked, this.#deployment.project.name)
+        ? possibleNodesAfter(checked, this.#deployment.project.name)
         : () => [];
     await eachName(asking, async (name, choices) => {
       const others = [...new Set(choices.flatMap((one) => nodesFor(one.serviceName)))];

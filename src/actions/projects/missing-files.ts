@@ -7,6 +7,7 @@ import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { pathEntries } from '../../os/paths/path-entries.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
+import { pathChanges } from '../../cluster/decide/locations/changed-paths.ts';
 
 export const listPathAction: Action = action(listPathOnNode, (_, { body }) =>
   pathEntries(resolveHostPath(body.path), body.names),
@@ -16,13 +17,21 @@ export const listPathAction: Action = action(listPathOnNode, (_, { body }) =>
  * For a deployment from another directory: compares the paths that have the services' data with those that they would
  * get. Paths on nodes that can't be asked are left out, so the deployment is rejected.
  */
-export async function missingFilesOf(
+export function missingFilesOf(
   { queries, node }: Pick<Context, 'queries' | 'node'>,
   deployment: PreparedDeployment,
   signal: AbortSignal,
 ): Promise<MissingFiles[]> {
+  return comparePaths(pathChanges(queries.view(), deployment), node, signal);
+}
+
+export async function comparePaths(
+  changes: readonly PathChange[],
+  node: Context['node'],
+  signal: AbortSignal,
+): Promise<MissingFiles[]> {
   const found: MissingFiles[] = [];
-  for (const change of queries.pathChanges(deployment).filter((one) => one.needsCopy)) {
+  for (const change of changes.filter((one) => one.needsCopy)) {
     try {
       const { nodeId, path } = change.from;
       found.push({ nodeId, path, names: await missingNames(change, node, signal) });

@@ -8,6 +8,7 @@ import type { ManagerContext } from '../context.ts';
 import { up } from './deployment/up.ts';
 import { withoutEnd } from './including-guests.ts';
 import { presentRevisionOf } from './sources.ts';
+import { servicePut } from '../../cluster/decide/docker-clients/service-put.ts';
 
 /** Tags that have moved since their services were deployed. */
 export const newerImageActions: readonly Action[] = [
@@ -68,7 +69,7 @@ function update(
 ): AsyncIterable<ChangeEvent> {
   const { queries } = context;
   const { spec } = serviceToUpdate(context, projectName, serviceName);
-  const deployment = queries.servicePut({ projectName, serviceName, spec, isForced: false });
+  const deployment = servicePut(queries.view(), { projectName, serviceName, spec, isForced: false });
   const options = { ...deployment.options, pull: 'always' as const };
   const source = presentRevisionOf(queries, projectName)?.source;
   // The files of the application stay where they are.

@@ -33,6 +33,8 @@ import { isLimited } from '../../model/access/user.ts';
 import { includingGuests, type Selection } from './including-guests.ts';
 import { logOfPush, warningOfPushes } from './pushes.ts';
 import { dataRestoresOf } from '../revisions/data-restores.ts';
+import { deploymentDetails, summarizeRevisions } from '../../cluster/decide/rollback.ts';
+import { servicesToStart } from '../../cluster/decide/commands.ts';
 
 export const projectActions: readonly Action[] = [
   managerAction(listProjects, async (context) =>
@@ -42,13 +44,15 @@ export const projectActions: readonly Action[] = [
   ),
   managerAction(listRevisions, async ({ queries }, { project }, { user }) => {
     const restores = Map.groupBy(dataRestoresOf(queries, project), (one) => one.revision);
-    return queries.revisions(project, { isViewer: user?.role === 'viewer' }).map((one) => ({
-      ...one,
-      dataRestores: restores.get(one.number)?.map(({ timeMs, from }) => ({ timeMs, from })),
-    }));
+    return summarizeRevisions(queries.view(), project, { isViewer: user?.role === 'viewer' }).map(
+      (one) => ({
+        ...one,
+        dataRestores: restores.get(one.number)?.map(({ timeMs, from }) => ({ timeMs, from })),
+      }),
+    );
   }),
   managerAction(inspectDeployment, async ({ queries }, { project, revision }) => {
-    const details = queries.deploymentDetails(project, revision);
+    const details = deploymentDetails(queries.view(), project, revision);
     return { ...details, log: logOfPush(queries, project, revision) ?? details.log };
   }),
   managerAction(explainServices, (context, { project, service }, { signal, user }) =>
@@ -94,7 +98,7 @@ export const projectActions: readonly Action[] = [
           goal,
           body.timeoutMs ?? null,
           async (parts) => {
-            const services = context.queries.servicesToStart(selection).map((one) => one.name);
+            const services = servicesToStart(context.queries.view(), selection).map((one) => one.name);
             refusePaused(pausedIn(context, { projectName, services }));
             await admitStart(context, caller, {
               projectName,

@@ -2,12 +2,13 @@ import type { Queries } from '../../manager/queries.ts';
 import { pauseRecords, runRecords } from '../../model/git.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { logKey, logRecords, sourceRecords } from '../git/records.ts';
+import { summarizeRevisions } from '../../cluster/decide/rollback.ts';
 
 /* What the repository of an application means for other commands. */
 
 /** The output of the push that has deployed a revision, with its builds and tests; null if there is none. */
 export function logOfPush(queries: Queries, project: string, number: number): string[] | null {
-  const revision = queries.revisions(project).find((one) => one.number === number);
+  const revision = summarizeRevisions(queries.view(), project).find((one) => one.number === number);
   // The numbers of runs begin again if a repository is added anew.
   const run = queries
     .record(runRecords, project)

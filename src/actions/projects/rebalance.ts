@@ -6,6 +6,7 @@ import type { ManagerContext } from '../context.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { serviceNotFound } from '../not-found.ts';
 import { moveMsMax } from '../../model/task-object.ts';
+import { moveStateOf } from '../../cluster/decide/rebalance.ts';
 
 const pollMs = 100;
 
@@ -66,10 +67,10 @@ async function followMove(
   move: Move,
   signal: AbortSignal,
 ): Promise<string> {
-  let state = queries.moveState(service.id, move);
+  let state = moveStateOf(queries.view(), service.id, move);
   while (state.kind === 'moving' && !signal.aborted && clock.nowMs() < move.untilMs) {
     await clock.sleep(pollMs);
-    state = queries.moveState(service.id, move);
+    state = moveStateOf(queries.view(), service.id, move);
   }
   if (state.kind === 'moved') return state.nodeId;
   await control.cancelRebalance(move.taskId);

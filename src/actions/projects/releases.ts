@@ -2,6 +2,9 @@ import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { ManagerContext } from '../context.ts';
+import { changedSince } from '../../cluster/decide/releases/begin-release.ts';
+import { runningMigrations } from '../../cluster/decide/releases/release-outcome.ts';
+import { undoAction } from '../../cluster/decide/revisions/code-and-settings.ts';
 
 const lookEveryMs = 250;
 
@@ -11,11 +14,12 @@ export async function* awaitMigrations(
   { project }: PreparedDeployment,
   signal: AbortSignal,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  const names = queries.runningMigrations(project.name).join(', ');
+  const names = runningMigrations(queries.view(), project.name).join(', ');
   if (names === '') return;
   const id = 'Previous deployment';
   yield { kind: 'progress', id, status: 'working', text: 'Waiting', details: `for ${names} to finish` };
-  while (queries.runningMigrations(project.name).length > 0) await clock.sleep(lookEveryMs, signal);
+  while (runningMigrations(queries.view(), project.name).length > 0)
+    await clock.sleep(lookEveryMs, signal);
   yield { kind: 'progress', id, status: 'done', text: 'Finished', details: names };
 }
 
@@ -23,10 +27,12 @@ export async function* awaitMigrations(
 export function leftOnNewVersion({ queries }: ManagerContext, before: RevisionObject): ChangeEvent[] {
   const { projectName, number, id } = before;
   const deployed = queries.services(projectName).filter((one) => one.desired !== 'removed');
-  const names = queries.changedSince(before).filter((name) => deployed.some((one) => one.name === name));
+  const names = changedSince(queries.view(), before).filter((name) =>
+    deployed.some((one) => one.name === name),
+  );
   if (names.length === 0 || queries.get('revision', id)?.number !== number) return [];
   const message =
     `these services stay on the new version: ${names.join(', ')} ` +
-    `(to undo the deployment: ${queries.undoCommand(projectName, number)})`;
+    `(to undo the deployment: ${undoAction(queries.view(), projectName, number).command})`;
   return [{ kind: 'warning', code: 'CLUSTER_PARTLY_DEPLOYED', message }];
 }

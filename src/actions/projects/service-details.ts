@@ -21,6 +21,8 @@ import { serviceNotFound } from '../not-found.ts';
 import { summaryOf } from './services.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { writeService } from './write-service.ts';
+import { rollbackVersion } from '../../cluster/decide/service-change.ts';
+import { specWithReplicas } from '../../cluster/decide/replicas.ts';
 
 /** Services as objects of their own, which is how Swarm's clients see them. */
 export const serviceDetailActions: readonly Action[] = [
@@ -96,7 +98,7 @@ function detailsOf(
   withTasks: boolean,
 ): ServiceDetails {
   const summary = summaryOf(queries, service, tasks);
-  const previous = queries.rollbackVersion(service);
+  const previous = rollbackVersion(service);
   const shown = withTasks ? newestFirst(tasks) : [];
   const versions = [service.previous ?? [], service.versions ?? []]
     .flat()
@@ -124,7 +126,7 @@ function definitionOf(queries: Queries, version: FormerVersion | ServiceObject):
     return { name, driver, driver_opts: options, labels };
   };
   return {
-    spec: queries.specOf(version),
+    spec: specWithReplicas(version),
     networks: namesOf('network', networks),
     volumes: Object.fromEntries(Object.entries(volumes).map(([key, id]) => [key, volumeOf(id, key)])),
     secrets: namesOf('secret', secrets),

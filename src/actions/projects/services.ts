@@ -27,6 +27,10 @@ import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { checkProjectName } from './project-name.ts';
 import { writeService } from './write-service.ts';
+import { commonWrites } from '../../cluster/decide/locations/several-writers.ts';
+import { reasonOfWait } from '../../cluster/decide/updates/waiting-update.ts';
+import { rollbackVersion, serviceRollback } from '../../cluster/decide/service-change.ts';
+import { specWithReplicas } from '../../cluster/decide/replicas.ts';
 
 /** Operations on single services of applications. */
 export const serviceActions: readonly Action[] = [
@@ -42,20 +46,20 @@ export const serviceActions: readonly Action[] = [
   managerAction(inspectService, async ({ queries }, { project, service }) => {
     const found = queries.services(project).find((one) => one.name === service);
     if (found === undefined) throw serviceNotFound(project, service);
-    const previous = queries.rollbackVersion(found);
+    const previous = rollbackVersion(found);
     return {
       summary: summaryOf(
         queries,
         found,
         queries.tasks(project).filter((task) => task.serviceId === found.id),
       ),
-      spec: queries.specOf(found),
+      spec: specWithReplicas(found),
       names: {
         networks: namesOf(queries, 'network', found.refs.networks),
         secrets: namesOf(queries, 'secret', found.refs.secrets),
         configs: namesOf(queries, 'config', found.refs.configs),
       },
-      ...(previous === null ? {} : { previousSpec: queries.specOf(previous) }),
+      ...(previous === null ? {} : { previousSpec: specWithReplicas(previous) }),
     };
   }),
   managerAction(
@@ -86,7 +90,7 @@ export const serviceActions: readonly Action[] = [
       .services(projectName)
       .find((one) => one.name === serviceName && one.run === undefined);
     if (found === undefined) throw serviceNotFound(projectName, serviceName);
-    const spec = context.queries.specOf(found);
+    const spec = specWithReplicas(found);
     const wanted = {
       projectName,
       serviceName,
@@ -101,12 +105,16 @@ export const serviceActions: readonly Action[] = [
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {
       requireDeployable(context, projectName);
-      const deployment = context.queries.serviceRollback({ projectName, serviceName });
+      const deployment = serviceRollback(context.queries.view(), { projectName, serviceName });
       await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
       const missingFiles = await missingFilesOf(context, deployment, caller.signal);
       // After another update in the meantime, the previous version is not the one that was checked.
-      await confined(context, context.queries.serviceRollback({ projectName, serviceName }), caller);
+      await confined(
+        context,
+        serviceRollback(context.queries.view(), { projectName, serviceName }),
+        caller,
+      );
       return context.control.rollbackService({ projectName, serviceName, missingFiles });
     }),
   ),
@@ -185,7 +193,7 @@ export function summaryOf(
 ): ServiceSummary {
   const { id, version, createdMs, updatedMs, projectName, name, spec } = service;
   const mode = modeOf(spec);
-  const written = queries.commonWrites(service);
+  const written = commonWrites(service, (id) => queries.get('volume', id)?.name);
   // In Swarm, a task only runs once it is healthy.
   const unready = isOfStack(spec) ? ['unhealthy', 'starting'] : ['unhealthy'];
   const isRunning = (task: TaskObject): boolean =>
@@ -219,7 +227,7 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
   if (service.update == null) return null;
   const { state, startedMs, endedMs, message } = service.update;
   // Docker's clients wait for a node that fits, and would give up on a paused update.
-  const wait = service.putMs === undefined ? queries.reasonOfWait(service) : null;
+  const wait = service.putMs === undefined ? reasonOfWait(queries.view(), service) : null;
   if (wait === null) return { state, startedMs, endedMs, message };
   return {
     state: state === 'updating' ? 'paused' : 'rollback_paused',

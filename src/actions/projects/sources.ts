@@ -28,11 +28,12 @@ import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { checkProjectName } from './project-name.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { gitSourceOf } from '../git/records.ts';
+import { revisionProject, summarizeRevisions } from '../../cluster/decide/rollback.ts';
 
 /** Compose files as text, for clients that don't have them. */
 export const sourceActions: readonly Action[] = [
   managerAction(inspectRevision, async ({ queries }, { project, revision }) => ({
-    project: queries.revisionProject(project, revision),
+    project: revisionProject(queries.view(), project, revision),
   })),
   managerAction(readSource, async (context, input, caller) => {
     const home = homeOf(context, input.project, caller);
@@ -50,7 +51,7 @@ export const sourceActions: readonly Action[] = [
 
 /** The running revision. */
 export function presentRevisionOf(queries: Queries, projectName: string): RevisionObject | undefined {
-  const number = queries.revisions(projectName).find((one) => one.isPresent)?.number;
+  const number = summarizeRevisions(queries.view(), projectName).find((one) => one.isPresent)?.number;
   return queries.all('revision').find((one) => one.projectName === projectName && one.number === number);
 }
 

@@ -1,9 +1,9 @@
-import type { Queries } from '../../manager/queries.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { up } from './deployment/up.ts';
+import { servicePut, type ServicePut } from '../../cluster/decide/docker-clients/service-put.ts';
 
 type Options = {
   readonly goal: Goal;
@@ -18,10 +18,10 @@ type Options = {
 export function writeService(
   context: ManagerContext,
   caller: Caller,
-  { goal, resolveImage, logins, ...wanted }: Parameters<Queries['servicePut']>[0] & Options,
+  { goal, resolveImage, logins, ...wanted }: ServicePut & Options,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries } = context;
-  const deployment = queries.servicePut(wanted);
+  const deployment = servicePut(queries.view(), wanted);
   // The files of the application stay where they are.
   const nodeId = queries.get('project', wanted.projectName)?.nodeId ?? caller.nodeId;
   return up(

@@ -3,6 +3,9 @@ import type { NodeObject } from '../../model/objects.ts';
 import { awaitPaths, writeProjectFiles } from '../app-backups/project-files.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
+import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
+import { readOnlyPathsOf } from '../../cluster/decide/locations/read-only-paths.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 
 /**
  * Runs before the lost nodes are removed, because their services then start elsewhere. An application without a
@@ -18,11 +21,11 @@ export async function recoverReadOnlyFiles(
   const isLost = (id: string | undefined): boolean => lost.some((one) => one.id === id);
   const nodeIds = queries.all('node').flatMap((one) => (one.status === 'ready' ? one.id : []));
   for (const { name: project, nodeId: formerId } of queries.all('project')) {
-    const stored = queries.storedRevision(project, null);
-    const isScheduled = queries.applicationScheduleOf(project) !== undefined;
-    const had = queries
-      .readOnlyPaths(project)
-      .filter((one) => one.nodeId === null || isLost(one.nodeId));
+    const stored = storedRevision(queries.view(), project, null);
+    const isScheduled = applicationScheduleOf(queries.view(), project) !== undefined;
+    const had = readOnlyPathsOf(queries.view(), project).filter(
+      (one) => one.nodeId === null || isLost(one.nodeId),
+    );
     let written: readonly string[] = [];
     if (!isScheduled && stored !== null && (isLost(formerId) || had.length > 0)) {
       written = await writeProjectFiles(command, {

@@ -12,6 +12,9 @@ import { restoreApplication } from '../app-backups/restore-backup.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import { inRecoveryOrder } from './order.ts';
 import { recoverReadOnlyFiles } from './read-only-files.ts';
+import { applicationData } from '../../cluster/decide/locations/application-data.ts';
+import { applicationScheduleOf, rescuesOf } from '../../cluster/decide/locations/rescue.ts';
+import { currentData } from '../../cluster/decide/locations/node-data.ts';
 
 /** `backup recover`. A schedule is resumed once its data is back, so the command can be repeated after a failure. */
 export async function recover(command: Command, caller: Caller): Promise<void> {
@@ -94,9 +97,9 @@ async function giveUp(command: Command, nodes: readonly NodeObject[]): Promise<v
   const { context, signal, report } = command;
   const { queries, control } = context;
   const owners = nodes.flatMap((node) => {
-    const awaited = queries
-      .rescues(node)
-      .flatMap((one) => (one.needsContainer || one.standby !== undefined ? [] : one.data.name));
+    const awaited = rescuesOf(queries.view(), node).flatMap((one) =>
+      one.needsContainer || one.standby !== undefined ? [] : one.data.name,
+    );
     const lost = queries
       .all('volume')
       .flatMap((one) =>
@@ -105,7 +108,7 @@ async function giveUp(command: Command, nodes: readonly NodeObject[]): Promise<v
     const users = queries
       .all('service')
       .filter(({ refs }) => Object.values(refs.volumes).some((id) => lost.includes(id)));
-    const others = queries.currentData(node).flatMap((one) => one.services);
+    const others = currentData(queries.view(), node).flatMap((one) => one.services);
     const writers = queries
       .all('service')
       .filter(
@@ -115,7 +118,7 @@ async function giveUp(command: Command, nodes: readonly NodeObject[]): Promise<v
   });
   for (const projectName of new Set(owners)) {
     await control.stop({ projectName, services: [], stopGraceMs: null });
-    if (queries.applicationScheduleOf(projectName) === undefined)
+    if (applicationScheduleOf(queries.view(), projectName) === undefined)
       warn(
         command,
         `${projectName} is stopped, because not all its data can be restored ` +
@@ -138,21 +141,19 @@ async function bringBack(
   if (source.kind === 'application') {
     const { name: project, repository } = source;
     await awaitEarlier(command, project);
-    const isAtWork = queries
-      .applicationData(project)
-      .pieces.some(({ volumeId, owner }) =>
-        queries
-          .tasks(project)
-          .some(
-            ({ desired, status, serviceName, serviceId }) =>
-              desired === 'running' &&
-              status.state === 'running' &&
-              (serviceName === owner?.serviceName ||
-                Object.values(queries.get('service', serviceId)?.refs.volumes ?? {}).includes(
-                  volumeId ?? '',
-                )),
-          ),
-      );
+    const isAtWork = applicationData(queries.view(), project).pieces.some(({ volumeId, owner }) =>
+      queries
+        .tasks(project)
+        .some(
+          ({ desired, status, serviceName, serviceId }) =>
+            desired === 'running' &&
+            status.state === 'running' &&
+            (serviceName === owner?.serviceName ||
+              Object.values(queries.get('service', serviceId)?.refs.volumes ?? {}).includes(
+                volumeId ?? '',
+              )),
+        ),
+    );
     if (isAtWork) throw backupFailure(`${project} already runs with data, which is left alone`);
     await restoreApplication(command, { project, repository, close }, caller);
   } else if (source.kind === 'volume') {

@@ -12,6 +12,7 @@ import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { editVariables, listedVariables, variablesOf } from './variables.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 
 /** What applications are made from: the sources of their revisions, and their variables. */
 export const revisionActions: readonly Action[] = [
@@ -40,7 +41,7 @@ export function revisionFor(
   { project, number }: { readonly project: string; readonly number: number | null },
   { nodeId, user }: Pick<Caller, 'nodeId' | 'user'>,
 ): StoredRevision | null {
-  const found = queries.storedRevision(project, number);
+  const found = storedRevision(queries.view(), project, number);
   if (found === null) return null;
   const isHome = links === null || (queries.get('project', project)?.nodeId ?? nodeId) === nodeId;
   const isTrusted = !isLimited(user) && !found.isConfined && found.commit === undefined;

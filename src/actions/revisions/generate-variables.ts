@@ -7,6 +7,7 @@ import type { VariableSet } from '../../model/revisions/variables.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { editVariables, variablesOf } from './variables.ts';
+import { hostnamesOfProject } from '../../cluster/decide/locations/hostnames.ts';
 
 type Body = ValueOf<typeof generateVariables.body.shape>;
 type Request = { readonly project: string; readonly set?: VariableSet | undefined; readonly body: Body };
@@ -52,7 +53,7 @@ function existingData(queries: Queries, project: string, body: Body): string | u
   if (volume !== undefined) return `the data in volume ${volume.name}`;
   const known = [
     ...queries.services(project).map((one) => one.name),
-    ...queries.servicesWithFormerData(project),
+    ...hostnamesOfProject(queries.view(), project).map((one) => one.serviceName),
   ];
   const service = body.servicesWithPaths.find((one) => known.includes(one));
   return service === undefined ? undefined : `the data of service ${service}`;

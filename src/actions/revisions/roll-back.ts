@@ -10,6 +10,7 @@ import { homeOf, runJobAs } from '../projects/sources.ts';
 import { revisionFor } from './actions.ts';
 import { overrideOf, variablesOf } from './variables.ts';
 import { unrestoredFiles } from '../project-files/unrestored.ts';
+import { rollbackTarget } from '../../cluster/decide/revisions/code-rollback.ts';
 
 type Request = { readonly project: string; readonly body: ValueOf<typeof rollbackCode.body.shape> };
 
@@ -24,7 +25,7 @@ export async function* rollBackCode(
   // The revision has what a rollback needs, so an older node with the files doesn't hold it up.
   if (!home.isHere && supports(queries.get('node', home.id), 'codeRollback'))
     return yield* home.events(rollbackCode, { project, body }, caller.signal);
-  const { number, warnings } = queries.rollbackTarget(project, body.revision ?? null);
+  const { number, warnings } = rollbackTarget(queries.view(), project, body.revision ?? null);
   const [target, running] = [number, null].map((one) =>
     revisionFor(context, { project, number: one }, { nodeId, user: caller.user }),
   );

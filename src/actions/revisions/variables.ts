@@ -23,6 +23,7 @@ import {
   variableSetsMax,
 } from '../../model/revisions/variables.ts';
 import { sourceRecords, type StoredSource } from '../git/records.ts';
+import { sourcesLeftRunning, storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 
 // Version 0.2.0 has production's variables in the settings of a repository. So that such a leader can still deploy
 // it, the settings have a copy of them. What only the settings have, or have with another value, counts as set.
@@ -70,8 +71,8 @@ export function overrideOf(queries: Pick<Queries, 'record'>, project: string): s
 /** Without the values of secrets. */
 export function listedVariables(queries: Queries, place: Place): Record<string, Variable> {
   const isProduction = (place.set ?? 'production') === 'production';
-  const source = isProduction ? queries.storedRevision(place.project, null)?.source : null;
-  const sources = source == null ? [] : [source, ...queries.sourcesLeftRunning(place.project)];
+  const source = isProduction ? storedRevision(queries.view(), place.project, null)?.source : null;
+  const sources = source == null ? [] : [source, ...sourcesLeftRunning(queries.view(), place.project)];
   return Object.fromEntries(
     Object.entries(variablesOf(queries, place)).map(([name, one]) => [
       name,

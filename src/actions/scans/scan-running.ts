@@ -10,6 +10,7 @@ import { hasId, isVulnerabilityId } from '../../model/supply-chain/vulnerability
 import type { ManagerContext } from '../context.ts';
 import { providePinned, withAllowed } from './scan-images.ts';
 import { scannerOf } from './scanner.ts';
+import { versionOf } from '../../cluster/decide/versions.ts';
 
 /** An image of a container. `id`: null if its node doesn't tell. */
 type Use = { readonly image: string; readonly id: string | null; readonly task: TaskObject };
@@ -68,7 +69,7 @@ export function checkVulnerabilityId(id: string): void {
 
 async function usesOf(context: ManagerContext, task: TaskObject, signal: AbortSignal): Promise<Use[]> {
   const service = context.queries.get('service', task.serviceId);
-  const spec = service === null ? undefined : (context.queries.versionOf(service, task) ?? service).spec;
+  const spec = service === null ? undefined : (versionOf(service, task) ?? service).spec;
   const id = task.status.image?.id ?? null;
   const uses = [{ image: spec?.image ?? id ?? '', id, task }];
   if (spec === undefined) return uses;

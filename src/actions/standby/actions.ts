@@ -12,11 +12,12 @@ import { asManager, type Context } from '../context.ts';
 import { type Command, unattended } from '../data-steps/command.ts';
 import { conduct } from '../data-steps/conduct.ts';
 import { standbyStatusOf } from './statuses.ts';
+import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 
 /** Standby copies. Their code is loaded by the first one. */
 export const standbyActions: readonly Action[] = [
   managerAction(listStandbyCopies, ({ queries, clock }) =>
-    Promise.resolve(queries.standbys(clock.nowMs())),
+    Promise.resolve(standbyStatuses(queries.view(), clock.nowMs())),
   ),
   managerAction(planPromotion, async (context, { name }) => {
     const standbys = await context.schedules.standbys();

@@ -3,6 +3,7 @@ import type { Engine } from '../../engine/engine.ts';
 import { ageMsMax } from '../../model/standby/policy.ts';
 import { ageText, type StandbyStatus } from '../../model/standby/standby.ts';
 import type { NodeParts } from '../context.ts';
+import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 
 /** What the leader has last told this node about the copies of its volumes, by the key of their record. */
 export const toldStatuses = derived((_engine: Engine) => new Map<string, readonly StandbyStatus[]>());
@@ -13,7 +14,10 @@ export function standbyStatusOf(
   name: string,
 ): StandbyStatus | null {
   const nowMs = clock.nowMs();
-  const all = manager === null ? [...toldStatuses(engine).values()].flat() : queries.standbys(nowMs);
+  const all =
+    manager === null
+      ? [...toldStatuses(engine).values()].flat()
+      : standbyStatuses(queries.view(), nowMs);
   const found = all.find((one) => one.volume === name);
   return found === undefined
     ? null

@@ -9,6 +9,7 @@ import type { ChangeEvent } from '../../model/progress.ts';
 import { askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
+import { neededImages } from '../../cluster/decide/revisions.ts';
 
 type Stored = { readonly images: NonNullable<NodeImages['images']>; readonly cacheBytes: number };
 type Choice = { readonly node: string; readonly images: readonly string[]; readonly withCache: boolean };
@@ -71,7 +72,7 @@ async function* freeSpaceOn(
   let count = 0;
   for (const image of images.filter((one) => choice.images.includes(one.id))) {
     const names = image.tags.length > 0 ? image.tags : [image.id];
-    if (image.use !== 'unused' || context.queries.keptImages().has(image.id)) {
+    if (image.use !== 'unused' || neededImages(context.queries.view()).has(image.id)) {
       const message = `kept ${names.join(', ')} on ${node.hostname}, because it is in use`;
       yield { kind: 'warning', code: 'ENGINE_IMAGE_IN_USE', message };
       continue;
@@ -90,7 +91,7 @@ async function storedOn({ queries }: ManagerContext, node: Node, signal: AbortSi
     node.call(listImages, {}, signal),
     node.call(diskUsage, {}, signal),
   ]);
-  const kept = queries.keptImages();
+  const kept = neededImages(queries.view());
   return {
     images: images.map(({ id, tags, createdMs, sizeBytes }) => {
       const found = usage.images.items.find((one) => one.id === id);

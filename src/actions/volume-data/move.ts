@@ -28,6 +28,7 @@ import { joinSteps, takeStep } from '../data-steps/steps.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { arrivalObstacle } from '../data-steps/arrival.ts';
 import { refuseLeftFiles } from '../project-files/left-behind.ts';
+import { currentData } from '../../cluster/decide/locations/node-data.ts';
 
 /** `volume move`: nothing is copied unless all of it can move. */
 export async function moveNamed(command: Command, name: string, reference: string): Promise<void> {
@@ -76,7 +77,7 @@ export async function moveAll(command: Command, reference: string): Promise<void
       });
     }
   }
-  const left = context.queries.currentData(command.nodeOf(node.id));
+  const left = currentData(context.queries.view(), command.nodeOf(node.id));
   const path = left.find((one) => one.kind === 'path')?.name;
   if (left.length > 0)
     throw new AppError({

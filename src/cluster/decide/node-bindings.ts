@@ -14,6 +14,7 @@ import {
 import { hasLeftNothing, recordsOf } from './locations/record.ts';
 import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';
+import { isVacated } from '../../model/node-availability.ts';
 
 /**
  * The volume of this name, preferably of the given application. One that is being removed can still be kept, unless its
@@ -104,4 +105,10 @@ export function ownNodeBindingOf(view: View, service: ServiceObject, task: TaskO
       (one) => one.kind === 'anonymous' && one.source === service.id && one.slot === task.slot,
     );
   return hasVolumes ? 'its anonymous volumes are there' : null;
+}
+
+/** Whether a task stays on a node that is drained or down, because its data is only there. */
+export function staysOnVacatedNode(view: View, task: TaskObject): boolean {
+  const [node, service] = [get(view, 'node', task.nodeId ?? ''), get(view, 'service', task.serviceId)];
+  return isVacated(node) && service !== undefined && nodeBindingOf(view, service, task) !== null;
 }

@@ -11,6 +11,7 @@ import { realRandom } from '../../../src/os/real-random.ts';
 import { newAccessToken } from '../../../src/trust/access-token.ts';
 import { fakeNode, noAudit } from '../../fakes/fake-node.ts';
 import { ManualClock } from '../../fakes/manual-clock.ts';
+import { viewWith } from '../../fakes/view-with.ts';
 
 /** A store of records in memory. */
 export function memoryRecords() {
@@ -54,8 +55,9 @@ export function team(actions: Actions = allActions) {
     get: (kind: string, id: string) => all(kind).find((one) => one.id === id) ?? null,
     tasks: () => objects,
     records: () => [],
-    data: () => objects,
-    versionOf: (service: object) => service,
+    view: viewWith(
+      ...['secret', 'config'].flatMap((kind) => objects.map((one) => ({ ...one, kind, key: 'thing' }))),
+    ),
     taskOfContainer: (id: string) => objects.find((one) => one.containerId === id) ?? null,
   };
   const containers = objects.map((one) => ({ id: one.containerId, name: one.name }));

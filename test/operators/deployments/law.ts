@@ -1,5 +1,5 @@
 import { summaryOf } from '../../../src/actions/projects/services.ts';
-import { deploymentDetails } from '../../../src/cluster/decide/rollback.ts';
+import { summarizeRevisions, deploymentDetails } from '../../../src/cluster/decide/rollback.ts';
 import type { Notification } from '../../../src/model/problems/notifications.ts';
 import type { Failure, World } from '../world.ts';
 import { messagesOf } from './messages.ts';
@@ -201,5 +201,5 @@ function queriesOf(stage: Stage) {
 }
 
 function historyOf(stage: Stage) {
-  return [...queriesOf(stage).revisions('shop')];
+  return [...summarizeRevisions(queriesOf(stage).view(), 'shop')];
 }

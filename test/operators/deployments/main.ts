@@ -13,7 +13,8 @@ if (![count, first].every((one) => Number.isSafeInteger(one) && one > 0)) {
 await useStandIns([
   [/\/src\/actions\/\S+ \S+\/(own-proxy|access-log)\.ts$/, import.meta.resolve('./proxy.ts')],
 ]);
-for (const name of ['maintenance', 'routes']) await import(`../../../src/actions/ingress/${name}.ts`);
+for (const name of ['first-visit', 'maintenance', 'routes'])
+  await import(`../../../src/actions/ingress/${name}.ts`);
 const { judge } = await import('./law.ts');
 const { storyOf } = await import('./story.ts');
 

@@ -1,4 +1,4 @@
-import { deploymentDetails } from '../../../src/cluster/decide/rollback.ts';
+import { summarizeRevisions, deploymentDetails } from '../../../src/cluster/decide/rollback.ts';
 import { isUp } from '../../../src/model/container.ts';
 import type { Notification } from '../../../src/model/problems/notifications.ts';
 import { requests } from './proxy.ts';
@@ -46,9 +46,10 @@ export async function playTrial(
     ? (isDisturbed ? world.nowMs + 35_000 : beganMs) + limitMs
     : world.nowMs + watchedMs;
   while (world.nowMs < untilMs && !isBack() && world.failure === null) await world.pass(1_000);
-  const hasFailed = stage.leader.daemon.parts.queries
-    .revisions('shop')
-    .some((one) => one.number >= number && one.result === 'failed');
+  if (world.failure !== null) return '';
+  const hasFailed = summarizeRevisions(stage.leader.daemon.parts.queries.view(), 'shop').some(
+    (one) => one.number >= number && one.result === 'failed',
+  );
   if (isToReturn ? !isBack() : isBack() || (flaw === 'none' && hasFailed))
     world.fail('trial', `web runs version ${versionOf()} after ${JSON.stringify(story)}`);
   world.count(isToReturn ? 'taken back' : 'stayed');
@@ -69,7 +70,7 @@ export async function playTrial(
 }
 
 function newestOf(stage: Stage) {
-  return stage.leader.daemon.parts.queries.revisions('shop')[0];
+  return summarizeRevisions(stage.leader.daemon.parts.queries.view(), 'shop')[0];
 }
 
 /** The history and one message have the evidence and the last lines. */

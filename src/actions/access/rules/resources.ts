@@ -12,6 +12,7 @@ import { notFound } from '../../not-found.ts';
 import { hideValues } from '../hidden-values.ts';
 import { adminOnly, ofProject, type Rule, rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
+import { dataOf } from '../../../cluster/decide/data.ts';
 
 /** Networks, volumes, secrets and configs. */
 export const resourceRules: readonly Rule[] = [
@@ -166,7 +167,7 @@ function checkData(
   { kind, name }: { readonly kind: 'secret' | 'config'; readonly name: string },
   scope: Scope,
 ): { readonly name: string } {
-  const all = scope.context.queries.data(kind);
+  const all = dataOf(scope.context.queries.view(), kind);
   const named = all.filter((one) => one.name === name);
   const meant = named.length > 0 ? named : all.filter((one) => name !== '' && one.id.startsWith(name));
   const [own, second] = meant.filter((one) => scope.owns(one));

@@ -20,6 +20,7 @@ import { readLog } from '../read-log.ts';
 import { requestRun, sourceRecords, uploadRecords } from '../records.ts';
 import { type Sender, senderKey } from './senders.ts';
 import { usualTrialMs } from '../../../model/revisions/trial.ts';
+import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 
 type Input = { readonly project: string; readonly id: string; readonly body: UploadRequest };
 
@@ -142,6 +143,6 @@ function endOf(context: ManagerContext, project: string, run: GitRun): UploadEve
         : [];
     }),
   );
-  const revision = queries.workingRevision(project)?.number;
+  const revision = workingRevision(queries.view(), project)?.number;
   return { kind: 'ended', run, revision, urls: urlsOfApplication(context, project), ports };
 }

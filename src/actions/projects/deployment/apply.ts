@@ -9,6 +9,7 @@ import { protectedVolumesOf } from '../anonymous-data.ts';
 import { awaitMigrations } from '../releases.ts';
 import { confined } from './accept.ts';
 import { type DeploymentPlan, locate, pinned } from './plan.ts';
+import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 
 /** A deployment whose images are there, and are allowed. */
 export type Admitted = Omit<DeploymentPlan, 'checked'> & {
@@ -71,7 +72,7 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
   const dropped =
     renewAnonVolumes || removeOrphans ? await protectedVolumesOf(context, deployment.project.name) : [];
   lastCheck?.();
-  const before = context.queries.workingRevision(deployment.project.name);
+  const before = workingRevision(context.queries.view(), deployment.project.name);
   const routes =
     deployment.options.isAtomic === true ? context.queries.routed().flatMap((one) => one.routes) : null;
   const servedRoutes =

@@ -20,6 +20,7 @@ import type { DeploymentRequest } from './accept.ts';
 import { hasList } from '../../../os/packed-files.ts';
 import { fillKey } from '../../../model/data/file-keys.ts';
 import type { UnlistedChange } from '../../../model/data/placed-files.ts';
+import { unlistedPaths } from '../../../cluster/lower/project-files.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -113,7 +114,9 @@ async function unlistedChangesOf(
 ): Promise<UnlistedChange[]> {
   // A check before a build has no contents.
   const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
-  const paths = context.queries.unlistedPaths(deployment.project.name).filter(isListed);
+  const paths = [
+    ...new Set(context.queries.services(deployment.project.name).flatMap(unlistedPaths)),
+  ].filter(isListed);
   if (paths.length === 0) return [];
   const { findChanges } = await import('../../project-files/unlisted.ts');
   return findChanges(context, deployment, { paths, signal });

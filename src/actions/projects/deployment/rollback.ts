@@ -10,6 +10,8 @@ import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
 import { isLimited } from '../../../model/access/user.ts';
+import { rollbackDeployment } from '../../../cluster/decide/rollback.ts';
+import { storedRevision } from '../../../cluster/decide/revisions/stored-revision.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -26,7 +28,7 @@ export async function* rollback(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
   const wanted = { projectName, number: revision ?? null, usesCopies: isLimited(caller.user) };
-  const deployment = context.queries.rollbackDeployment(wanted);
+  const deployment = rollbackDeployment(context.queries.view(), wanted);
   if (deployment !== null) await confined(context, deployment, caller);
   requireDeployable(context, projectName);
   await admitRollback(context, caller, deployment);
@@ -44,14 +46,15 @@ export async function* rollback(
     await refuseUntrustedLinks(context, deployment, { starting, isDryRun, signal: caller.signal });
   }
   const { unrestoredFiles } = await import('../../project-files/unrestored.ts');
-  const number = deployment?.restores ?? context.queries.storedRevision(projectName, null)?.number ?? 0;
+  const number =
+    deployment?.restores ?? storedRevision(context.queries.view(), projectName, null)?.number ?? 0;
   const { warnings, ending } = await unrestoredFiles(
     context,
     { project: projectName, number },
     caller.signal,
   );
   // After another deployment in the meantime, the previous revision is not the one that was checked.
-  const latest = context.queries.rollbackDeployment(wanted);
+  const latest = rollbackDeployment(context.queries.view(), wanted);
   if (latest !== null) await confined(context, latest, caller);
   const goal = isWaiting ? 'healthy' : 'started';
   const result = await control.rollback({

@@ -5,7 +5,7 @@ import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isJobRun } from '../../../model/services/service-kinds.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../../state/records.ts';
-import { servicesOfProject, type View } from '../../state/view.ts';
+import { get, servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { boundPaths, isOverlapping } from './mounts.ts';
@@ -13,6 +13,7 @@ import { dataName, serviceLabel } from './node-data.ts';
 import { locationsOf, ownerName } from './record.ts';
 import { isAwaited, restoreCommandOf, rescuesOf, usersOf } from './rescue.ts';
 import { restoreObstacle } from './restoring.ts';
+import { awaitsRestore } from '../../../model/data/data-hold.ts';
 
 /* Like a lost volume, a lost path or anonymous volume that a backup has makes its services wait for a restore. */
 
@@ -94,4 +95,12 @@ function textOf({ kind, name }: LostData): string {
 
 function marksOf(view: View, projectName: string): readonly LostData[] {
   return recordOf(view, lostDataRecords, projectName)?.value ?? [];
+}
+
+/** Whether a service waits for data that was lost with its node. */
+export function awaitsLostData(view: View, service: ServiceObject): boolean {
+  return (
+    lostDataOf(view, service).length > 0 ||
+    Object.values(service.refs.volumes).some((id) => awaitsRestore(get(view, 'volume', id)))
+  );
 }

@@ -1,10 +1,10 @@
-import type { Context } from '../actions/context.ts';
-import { ImageCleaner } from '../actions/images/image-cleaner.ts';
-import { findUnneededImages } from '../api/membership.ts';
-import { timeout } from '../base/clock.ts';
-import type { ImageInfo } from '../model/container.ts';
-import { diskSpace } from '../os/files.ts';
-import type { DaemonConfig } from './config.ts';
+import type { Context } from '../context.ts';
+import { ImageCleaner } from './image-cleaner.ts';
+import { findUnneededImages } from '../../api/membership.ts';
+import { timeout } from '../../base/clock.ts';
+import type { ImageInfo } from '../../model/container.ts';
+import { diskSpace } from '../../os/files.ts';
+import { unneededImages } from '../../cluster/decide/unneeded-images.ts';
 
 const answerMsMax = 30_000;
 const batchSize = 50;
@@ -12,7 +12,7 @@ const batchSize = 50;
 /** Starts the removal of old images. Returns the function that ends it. */
 export function cleanImages(
   { engine, builder, membership, manager, queries, leader, clock, log }: Context,
-  config: DaemonConfig,
+  config: { readonly keepImages: boolean; readonly rootDir: string },
 ): () => void {
   if (config.keepImages) return () => undefined;
   const findUnneeded = async (all: readonly ImageInfo[]): Promise<readonly string[]> => {
@@ -22,7 +22,7 @@ export function cleanImages(
         .slice(at, at + batchSize)
         .map(({ id, tags, repoDigests }) => ({ id, names: [...tags, ...repoDigests] }));
       if (membership === null) {
-        unneeded.push(...queries.unneededImages(images));
+        unneeded.push(...unneededImages(queries.view(), images));
         continue;
       }
       const { ids } = await leader().call(
