@@ -1,5 +1,6 @@
-import { none, nullable, object, text } from '../base/shape.ts';
-import { overrideEdit } from '../model/revisions/override.ts';
+import { flag, listOf, none, nullable, object, optional, text } from '../base/shape.ts';
+import { appOptions } from '../model/app-options.ts';
+import { overrideAddition, overrideEdit } from '../model/revisions/override.ts';
 import { events, message, operation } from './operation.ts';
 import { sourceEvent } from './sources.ts';
 
@@ -10,9 +11,9 @@ export const storeOverride = operation({
   runsOn: 'leader',
   summary:
     'Store the override file of an application without checking or deploying it, or remove it with null. Refused ' +
-    'unless `replaces` is what is stored now',
+    'unless `replaces` is what is stored now. `isOfRun`: the run in progress knows the new text',
   parameters: { project: text },
-  body: message(object({ text: nullable(text), replaces: nullable(text) })),
+  body: message(object({ text: nullable(text), replaces: nullable(text), isOfRun: optional(flag) })),
   response: message(none),
 });
 
@@ -28,4 +29,17 @@ export const changeOverride = operation({
   parameters: { project: text },
   body: message(overrideEdit),
   response: events(sourceEvent),
+});
+
+export const settleOptions = operation({
+  method: 'POST',
+  path: '/v1/projects/{project}/override/additions',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    'For a run: add the databases and volumes of its options to the override file, without deploying it. Those in ' +
+    '`settled` are then removed from the stored options',
+  parameters: { project: text },
+  body: message(object({ additions: listOf(overrideAddition), settled: appOptions })),
+  response: message(none),
 });

@@ -11,7 +11,12 @@ import { ProjectError } from './project-error.ts';
 import type { StoredRevision } from '../model/revisions/stored-revision.ts';
 import type { Variables } from '../model/revisions/variables.ts';
 import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
-import { changeOverrideFile, type OverrideJob } from './revisions/change-override.ts';
+import {
+  type AdditionsJob,
+  addToOverrideFile,
+  changeOverrideFile,
+  type OverrideJob,
+} from './revisions/change-override.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
 import { rollBack, type RollbackJob } from './revisions/roll-back.ts';
 import { type MergeJob, withOverride } from './revisions/merge-override.ts';
@@ -39,10 +44,11 @@ export type SourceJob = SourceRequest & {
  * Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
-  job: SourceJob | OverrideJob | RollbackJob | MergeJob,
+  job: SourceJob | AdditionsJob | OverrideJob | RollbackJob | MergeJob,
   client: Client<unknown>,
   logins: Logins,
 ): AsyncGenerator<SourceEvent | { readonly deployment: Deployment }, void, undefined> {
+  if ('additions' in job) return await addToOverrideFile(job, client);
   if ('sent' in job) return yield { deployment: await withOverride(job, client) };
   const mode = 'mode' in job ? job.mode : null;
   const events =

@@ -1,5 +1,5 @@
 import { wantedDatabases } from '../model/app-options.ts';
-import { isDatabaseName, keepDataKey, linkedSuffix, volumeKeyOf } from '../model/generated-keys.ts';
+import { isLinkedFile, keepDataKey, linkedSuffix, volumeKeyOf } from '../model/generated-keys.ts';
 import { withAdditions } from '../spec/print/add-to-file.ts';
 import { commandOf } from './command.ts';
 import { databaseFiles } from './databases.ts';
@@ -52,7 +52,10 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
   });
   const clients = ['web', ...processes.keys()];
   const databases = wantedDatabases(options);
-  const hasLibpq = databases.some(({ kind, variable }) => kind === 'postgres' && variable === undefined);
+  const hasLibpq =
+    !isFormer &&
+    !options.variables?.includes('PGHOST') &&
+    databases.some(({ kind, variable }) => kind === 'postgres' && variable === undefined);
   const compose = withAdditions(base, [
     ...(check === null
       ? []
@@ -63,7 +66,7 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
           }),
         ]),
     ...(isFormer ? [] : [fill('care.yaml')]),
-    ...databases.flatMap((one) => databaseFiles(one, clients)),
+    ...(options.isOneFile === true ? [] : databases).flatMap((one) => databaseFiles(one, clients)),
     ...(hasLibpq ? clients.map((one) => fill('libpq.yaml', { service: keyOf(one) })) : []),
   ]);
   if (compose !== null) return compose;
@@ -110,9 +113,12 @@ function sharedKeys(recipe: Recipe, { dir = '.', isFormer, port: given }: Recipe
 
 /** The key of each volume → its target. */
 function mountsOf({ volumes = [], workDir }: Recipe, options: RecipeOptions): Map<string, string> {
-  const paths = [...volumes, ...(options.volumes ?? [])].map((one) => volumePath(one, workDir ?? '/'));
+  const paths = [
+    ...volumes,
+    ...(options.volumes ?? []).filter((one) => options.isOneFile !== true || isLinkedFile(one)),
+  ].map((one) => volumePath(one, workDir ?? '/'));
   return new Map(
-    paths.map((one) => [volumeKeyOf('web', one), isDatabaseName(one) ? one + linkedSuffix : one]),
+    paths.map((one) => [volumeKeyOf('web', one), isLinkedFile(one) ? one + linkedSuffix : one]),
   );
 }
 

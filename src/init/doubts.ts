@@ -95,10 +95,11 @@ const sourcesMax = 500;
 const keyInSource =
   /(?:\b(?:\w+_|jwt|session|cookie|token)?secret(?:_?key)?(?:_base)?['"\]]*(?:: *\w+)? *(?:=|:|\|\||\?\?) *(?:[^'"\n]*(?:['"]\w+['"][^'"\n]*)?(?:\|\||\?\?|\bor) *|[\w.]+\(\s*['"]\w+['"],\s*(?:default *= *)?)?|\bcookieParser\(|\b(?:app\.keys *=|keys:) *\[(?=.*(?:key|secret))|\bjwt\.sign\(.*, *)b?['"][^'"\n]{3,}['"]/gi;
 
-function keysInSources(
+/** Warns of signing keys in the sources, unless a variable replaces them. */
+export function keysInSources(
   folder: Folder,
-  { generates = [] }: Recipe,
-  { variables = [] }: RecipeOptions,
+  { generates = [] }: Pick<Recipe, 'generates'>,
+  { variables = [] }: Pick<RecipeOptions, 'variables'>,
 ): string[] {
   const sources = pathsIn(folder).filter(
     (one) => /\.(?:[cm]?[jt]s|py|rb)$/.test(one) && !/test|spec\b|\.min\./.test(one),

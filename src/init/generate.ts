@@ -2,7 +2,7 @@ import { isWithin } from '../base/absolute-path.ts';
 import { isAppError } from '../base/app-error.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { appOptionRows } from '../model/app-options.ts';
-import { isDatabaseName } from '../model/generated-keys.ts';
+import { isLinkedFile } from '../model/generated-keys.ts';
 import { processesOf } from './command.ts';
 import { composeFile } from './compose-file.ts';
 import { doubtsOf, projectsBelow } from './doubts.ts';
@@ -23,7 +23,7 @@ import { volumePath } from './steps.ts';
 
 export type Generated = Pick<
   Recipe,
-  'title' | 'dockerfile' | 'port' | 'start' | 'notes' | 'warnings'
+  'title' | 'dockerfile' | 'port' | 'start' | 'workDir' | 'notes' | 'warnings'
 > & {
   readonly compose: string;
   /** The directory that is built, where the Dockerfile belongs. */
@@ -49,6 +49,7 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
     dockerfile: recipe.dockerfile,
     port: recipe.port,
     start: recipe.start,
+    workDir: recipe.workDir,
     context,
     notes: [
       ...recipe.notes,
@@ -122,7 +123,7 @@ function checkOptions(
   for (const path of options.volumes ?? []) {
     if (isWithin(volumePath(path, workDir ?? '/'), workDir ?? '/') && dockerfile !== null)
       refuse('--volume', `${path} would hide the code of each later version`);
-    if (dockerfile === null && isDatabaseName(path))
+    if (dockerfile === null && isLinkedFile(path))
       refuse('--volume', `takes a directory if the project has a Dockerfile, and ${path} is a file`);
   }
 }

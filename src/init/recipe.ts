@@ -44,7 +44,7 @@ export type Recipe = {
 };
 
 export type GenerateOptions = AppOptions & {
-  /** The compose file contains the Dockerfile, for a folder that can't be written to. */
+  /** The compose file contains the Dockerfile, for a run. The override file then has the databases and directories. */
   readonly isOneFile?: boolean;
   /** Version 0.5.0 has generated the application, so it only gets what the options name. */
   readonly isFormer?: boolean;

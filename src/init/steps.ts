@@ -1,6 +1,6 @@
 import { cleanPath } from '../base/clean-path.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { isDatabaseName, linkedSuffix } from '../model/generated-keys.ts';
+import { isLinkedFile, linkedSuffix } from '../model/generated-keys.ts';
 import type { GenerateOptions } from './recipe.ts';
 import { listOf } from './template.ts';
 
@@ -33,8 +33,7 @@ export function volumePath(given: string, workDir: string): string {
 export function volumeSteps({ volumes = [] }: GenerateOptions, workDir: string): string {
   const steps = volumes.map((given) => {
     const path = volumePath(given, workDir);
-    if (!isDatabaseName(path))
-      return `RUN ${listOf(['install', '-d', '-o', '1000', '-g', '1000', path])}`;
+    if (!isLinkedFile(path)) return `RUN ${listOf(['install', '-d', '-o', '1000', '-g', '1000', path])}`;
     const [file, dir] = [path, path + linkedSuffix].map(shellWord);
     const moved = shellWord(path + linkedSuffix + path.slice(path.lastIndexOf('/')));
     return `RUN install -d -o 1000 -g 1000 ${dir} && if [ -f ${file} ]; then mv ${file} ${dir}; fi && ln -s ${moved} ${file}`;

@@ -1,5 +1,6 @@
 import { isReservedName } from './confine/names.ts';
 import type { Build, Project, Service } from './project.ts';
+import type { RevisionSource } from './revisions/revision-source.ts';
 
 // The keys that generated compose files have. docs/init.md describes them, because `init` hands these files to the user.
 
@@ -39,7 +40,7 @@ export function settingsOwnerOf(service: Service | undefined): string | undefine
   return typeof name === 'string' ? name : undefined;
 }
 
-/** Gives each service with `x-settings-of` the variables, volumes and dependencies that only the other service has. */
+/** Gives each service with `x-settings-of` the variables, volumes and dependencies of the other service. */
 export function withSharedSettings(project: Project): Project {
   const all = Object.entries(project.services);
   if (all.every(([, one]) => settingsOwnerOf(one) === undefined)) return project;
@@ -58,7 +59,7 @@ export function withSharedSettings(project: Project): Project {
       name,
       {
         ...own,
-        environment: { ...owner.environment, ...own.environment },
+        environment: { ...own.environment, ...owner.environment },
         ...(needed.length > 0 && { depends_on: { ...Object.fromEntries(needed), ...own.depends_on } }),
         ...(volumes.length > 0 && { volumes: [...(own.volumes ?? []), ...volumes] }),
       },
@@ -69,6 +70,17 @@ export function withSharedSettings(project: Project): Project {
 
 /** A database beside the code becomes a link into a volume, which is mounted at its path with this ending. */
 export const linkedSuffix = '.volume';
+
+/** Whether `--volume` takes a path for such a file. */
+export function isLinkedFile(path: string): boolean {
+  return isDatabaseName(path) || path.endsWith('.json');
+}
+
+/** The text of the generated file that a revision was loaded from, in base64. */
+export function generatedFileOf(source: RevisionSource | null | undefined): string | undefined {
+  const path = source?.configFiles[0] ?? '';
+  return path.endsWith(`/${generatedName}`) ? (source?.files[path] ?? undefined) : undefined;
+}
 
 export function isDatabaseName(path: string): boolean {
   return /[^/]\.(?:db3?|sqlite3?|duckdb)$/.test(path);

@@ -110,6 +110,11 @@ export function isOfRepository({ upload }: Pick<GitRun, 'upload'>): boolean {
   return upload === undefined;
 }
 
+/** Whether the newest of these runs came from `flotilla deploy`. */
+export function isLastUploaded(runs: readonly GitRun[] = []): boolean {
+  return runs[0]?.upload !== undefined;
+}
+
 export function isFinished({ state }: GitRun): boolean {
   return state !== 'waiting' && state !== 'running';
 }
@@ -316,6 +321,8 @@ export type CommitJob = {
   /** The text of the application's override file. */
   readonly override?: string | undefined;
   readonly options?: AppOptions | undefined;
+  /** For a preview: the generated file that its application runs from, in base64. */
+  readonly parentFile?: string | undefined;
   /** Whether the files come from `flotilla deploy`. */
   readonly isUpload?: boolean | undefined;
 };

@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildVariablesOf } from '../../src/deploy/build/build-variables.ts';
 import { withComposeFile } from '../../src/deploy/commit/commit-files.ts';
 import { lastOf } from '../../src/deploy/events.ts';
+import { addToOverrideFile } from '../../src/deploy/revisions/change-override.ts';
 import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
 import { isForDevelopment } from '../../src/init/command.ts';
 import { databaseFiles } from '../../src/init/databases.ts';
@@ -28,9 +29,18 @@ async function run(
   const revision = former
     ? { source: { workingDir: cwd, configFiles: [path], files: { [path]: btoa(former) } } }
     : null;
+  let text = override;
+  const client = {
+    call: async (_, { body }) => {
+      if (body?.additions)
+        await addToOverrideFile({ projectName: 'shop', additions: body.additions }, client);
+      text = body?.text ?? text;
+      return { revision, text };
+    },
+  };
   const steps = withComposeFile(
     { cwd, env: {}, projectName: 'shop', variables, override },
-    { owner: 'shop', options, client: { call: async () => ({ revision }) } },
+    { owner: 'shop', options, client },
   );
   let [step, warnings] = [await steps.next(), ''];
   for (; !step.done; step = await steps.next())
@@ -77,7 +87,7 @@ test('the options reach a member of a workspace', async () => {
       dockerfile_inline: expect.stringMatching(/ tsc\n[^]*CMD \["node", "b.js"\]/),
     },
     expose: ['81'],
-    volumes: [{ target: '/app/apps/api/up' }, { target: '/app/apps/api/a.db.volume' }],
+    volumes: [{ target: '/app/apps/api/a.db.volume' }, { target: '/app/apps/api/up' }],
   });
 });
 

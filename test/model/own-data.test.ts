@@ -26,7 +26,7 @@ test.for([
   ['/app/photos/1/a.jpg /app/photos/2/a.jpg', 'directory /app/photos'],
   ['/data/note /data/more/rows', 'directory /data'],
   ['/etc/todo/rows /etc/todo.json', 'directory /etc/todo'],
-  ['/app/orders.json', 'mixed /app'],
+  ['/app/orders.csv', 'mixed /app'],
   [
     '/tmp/a.db /app/.next/cache/a.png /app/storage/logs/a.txt /app/a.log /root/.cache/rows /app/a.pid',
     '',

@@ -77,8 +77,10 @@ export const planCases = wikiCases({
     up,
     run,
     world,
+    write,
   }) => {
     await up({ db });
+    await write('wiki_db', 'a');
     await run('compose -p wiki backup --init');
     await run('compose -p wiki restore');
     await world.pass(5_000);
@@ -213,8 +215,9 @@ export const planCases = wikiCases({
       await run(`compose -f ${file}${flags} up -d`, /^failed[^]*from before a restore/);
     await run(`compose -f ${file} -p copy up -d`);
   },
-  'a rehearsal proves the restore, and leaves nothing': async ({ world, up, run, schedule }) => {
+  'a rehearsal proves the restore, and leaves nothing': async ({ world, up, run, schedule, write }) => {
     await up({ db });
+    await write('wiki_db', 'a');
     await schedule('--rehearse');
     await run('backup run n', /^ok[^]*was rehearsed/);
     await world.pass(10_000);

@@ -2,6 +2,8 @@ import type { GitSettings } from '../../api/git.ts';
 import type { BuildLimits, CommitJob } from '../../model/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { chooseBuildNode } from '../../manager/build-nodes.ts';
+import { generatedFileOf } from '../../model/generated-keys.ts';
+import { parentOfPreview } from '../../model/git-previews.ts';
 import { memoryNow } from '../../os/machine-usage.ts';
 import type { Context } from '../context.ts';
 import { storedAppOptions } from '../revisions/app-options.ts';
@@ -42,6 +44,7 @@ export function commitJobOf(
       message: `no ready node meets the constraints for builds: ${constraints.join(', ')}`,
       hint: `start such a node, or change --build-constraint; then: ${again}`,
     });
+  const parent = parentOfPreview(queries, project);
   const isHere = builder === undefined || builder.id === nodeId;
   return {
     ...place,
@@ -59,6 +62,8 @@ export function commitJobOf(
     variables: variablesOf(queries, { project }),
     override: overrideOf(queries, project),
     options: storedAppOptions(queries, project),
+    parentFile:
+      parent === null ? undefined : generatedFileOf(queries.storedRevision(parent, null)?.source),
     testVariables: variablesOf(queries, { project, set: 'tests' }),
   };
 }

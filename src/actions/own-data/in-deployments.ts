@@ -3,8 +3,8 @@ import { badRequest } from '../../base/bad-request.ts';
 import { waitUntil } from '../../base/wait-until.ts';
 import { keptAdvice } from '../../model/data/data-hold.ts';
 import { type OwnData, ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
-import { isDatabaseName, keepsData, linkedSuffix, settingsOwnerOf } from '../../model/generated-keys.ts';
-import { runRecords } from '../../model/git.ts';
+import { isLinkedFile, keepsData, linkedSuffix, settingsOwnerOf } from '../../model/generated-keys.ts';
+import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { nodeGap } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
@@ -103,7 +103,7 @@ async function takingsOf(admitted: Admitted): Promise<Taking[]> {
 
 function writtenPathOf(target: string): string {
   const file = target.slice(0, -linkedSuffix.length);
-  return target.endsWith(linkedSuffix) && isDatabaseName(file) ? file : target;
+  return target.endsWith(linkedSuffix) && isLinkedFile(file) ? file : target;
 }
 
 /** A volume that exists stays as it is, and the files are kept beside it. */
@@ -145,7 +145,7 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     deployment: { project },
   } = admitted;
   const { queries, store, clock } = context;
-  const isUpload = queries.record(runRecords, project.name)?.value[0]?.upload !== undefined;
+  const isUpload = isLastUploaded(queries.record(runRecords, project.name)?.value);
   const adviceFor = (one: OwnData): string =>
     ownDataAdvice(one, { service: project.services[one.serviceName], isUpload });
   const warning = (message: string): ChangeEvent => ({
@@ -157,6 +157,10 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     const areSaved = (): boolean =>
       before.every((one) => queries.taskOfContainer(one.containerId)?.desired !== 'removed');
     await waitUntil(areSaved, store.onCommit.bind(store), { clock, msMax: removalMsMax });
+    if (!areSaved())
+      yield warning(
+        'a former container stays until its data is saved, which needs free space on its disk; see flotilla volume ls --kept',
+      );
     await recordSavedData(context);
   }
   const names = new Set(queries.all('volume').map((one) => one.name));

@@ -7,7 +7,8 @@ type Memory = { found: readonly OwnData[]; nextMs: number; basis: string };
 
 const memoryOf = derived<object, Memory>(() => ({ found: [], nextMs: -Infinity, basis: '' }));
 /** A quick search is made for each report. After a slow one, the node rests this many times as long. */
-const restFactor = 50;
+const restFactor = 20;
+const restMsMax = 60_000;
 const quickMs = 200;
 const waitMsMax = 1_000;
 
@@ -27,7 +28,8 @@ export async function reportedOwnData({ engine, clock, log }: Context): Promise<
         (error: unknown) => log.debug('own-data.not-searched', { container: id, error: String(error) }),
       );
     memory.found = found;
-    memory.nextMs = beganMs + (clock.monotonicMs() - beganMs - quickMs) * restFactor;
+    memory.nextMs =
+      clock.monotonicMs() + Math.min(restMsMax, (clock.monotonicMs() - beganMs - quickMs) * restFactor);
   };
   const isDue = beganMs >= memory.nextMs || (memory.basis !== ids.join() && memory.nextMs !== Infinity);
   if (ids.length > 0 && isDue) await Promise.race([search(), clock.sleep(waitMsMax)]);

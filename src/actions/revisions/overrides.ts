@@ -1,10 +1,12 @@
-import { changeOverride, storeOverride } from '../../api/overrides.ts';
+import { changeOverride, settleOptions, storeOverride } from '../../api/overrides.ts';
 import { readOverride } from '../../api/revisions.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { overrideCharsMax, overrideRecords } from '../../model/revisions/override.ts';
 import { type Action, managerAction } from '../action.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
+import { appOptionRecords } from '../../model/app-options.ts';
+import { editAppOptions } from './app-options.ts';
 import { runRecords } from '../../model/git.ts';
 import { isRecipeName } from '../../model/backups/recipes/recipes.ts';
 import { clusterGap, warningOf } from '../../model/node-version.ts';
@@ -45,11 +47,33 @@ export const overrideActions: readonly Action[] = [
       const open = table
         .get(runRecords, project)
         ?.find((one) => one.state === 'running' && one.releaseId === undefined);
-      if (open !== undefined && open.upload === undefined)
+      if (open !== undefined && open.upload === undefined && body.isOfRun !== true)
         requestRun(table, project, { trigger: 'update', ref: open.ref, createdMs: clock.nowMs() });
       return null;
     });
   }),
+  // A run is not trusted with the text, so a process that has read none of its files writes that.
+  managerAction(
+    settleOptions,
+    async ({ queries, records, daemon }, { project, body: { additions, settled } }, { signal }) => {
+      checkOwner(queries, project);
+      const job = { projectName: project, additions, env: daemon.clientEnv };
+      if (additions.length > 0) for await (const _ of runSourceJob(job, signal));
+      return records.edit((table) => {
+        const left = (key: 'volumes' | 'databases'): string[] => [
+          '',
+          ...(table.get(appOptionRecords, project)?.[key] ?? []).filter(
+            (one) => !settled[key]?.includes(one),
+          ),
+        ];
+        editAppOptions(table, queries, {
+          project,
+          options: { volumes: left('volumes'), databases: left('databases') },
+        });
+        return null;
+      });
+    },
+  ),
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
     if (body.kind === 'remove-database') refuseDatabaseOfOption(context.queries, project, body.database);

@@ -117,9 +117,10 @@ function nextSteps(
     ...unknown,
     '',
     `To try it here, run flotilla compose up -d${address}`,
-    'To deploy it, commit and push these files. Then, on the server:',
-    `  flotilla git add ${name} URL`,
-    `  flotilla domain add DOMAIN -p ${name} --service web --port ${port ?? 'PORT'}`,
+    'To deploy it, and to give it a domain:',
+    '  flotilla deploy',
+    `  flotilla domain add DOMAIN${port === null ? ' --port PORT' : ''}`,
+    `To deploy each push, commit these files, and run: flotilla git add ${name} URL`,
     '',
   ].join('\n');
 }

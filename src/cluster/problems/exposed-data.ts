@@ -1,7 +1,7 @@
 import { copyLabels, isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
 import { ownDataAdvice, ownDataLabels, ownDataText } from '../../model/data/own-data.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
-import { runRecords } from '../../model/git.ts';
+import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
@@ -19,7 +19,7 @@ export function* dataOutsideVolumes({ view, reports }: Facts): Iterable<Finding>
       )
     )
       continue;
-    const isUpload = recordOf(view, runRecords, projectName)?.value[0]?.upload !== undefined;
+    const isUpload = isLastUploaded(recordOf(view, runRecords, projectName)?.value);
     yield {
       kind: 'data-outside-volume',
       key: `data-outside-volume:${path}`,

@@ -5,21 +5,23 @@ import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
-import { type AppOptions, optionCommand } from '../../model/app-options.ts';
-import { generatedName } from '../../model/generated-keys.ts';
+import { type AppOptions, appOptionRows, optionCommand } from '../../model/app-options.ts';
+import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
 import { sourceFolder } from '../source-folder.ts';
-import { withGeneratedFile } from './generated-file.ts';
-import { withOptionsFile } from './options-file.ts';
+import { type ChosenFiles, type RunOptions, withGeneratedFile } from './generated-file.ts';
+import { withOwnFile } from './own-file.ts';
+import { withSettledOptions } from './settle-options.ts';
 
 type Asking = {
   /** The application that has the settings of the repository. */
   readonly owner: string;
   readonly client: Client<unknown>;
   readonly options?: AppOptions | undefined;
+  readonly parentFile?: string | undefined;
   readonly isUpload?: boolean | undefined;
 };
 
@@ -28,59 +30,86 @@ type Asking = {
  * Errors: CLI_NO_COMPOSE_FILE, CLI_FILE_UNREADABLE.
  */
 export async function* withComposeFile(source: ProjectSource, asking: Asking): Reporting<ProjectSource> {
-  const { owner, client, options = {} } = asking;
-  const { dir = '.' } = options;
+  const { owner, client, options } = asking;
   const given = { ...options, owner, suggest: (flags: string): string => optionCommand(asking, flags) };
-  const atTop = findProject(source, source).input.files.map((one) => relative(source.cwd, one));
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
-  if (isNamed) return yield* withOptionsFile(source, given);
+  const chosen = yield* isNamed ? withOwnFile(source, given) : findFiles(source, asking, given);
+  return yield* withSettledOptions(chosen.source, { ...given, client, workDir: chosen.workDir });
+}
+
+async function* findFiles(
+  source: ProjectSource,
+  asking: Asking,
+  given: RunOptions,
+): Reporting<ChosenFiles> {
+  const { dir = '.' } = given;
   const top = sourceFolder(source.cwd);
-  const { revision } = await client.call(readRevision, { project: source.projectName ?? owner });
+  const { revision } = await asking.client.call(readRevision, {
+    project: source.projectName ?? asking.owner,
+  });
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
   const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
-  const isAtTop = dir === '.' && atTop.length > 0;
-  const found = isAtTop
-    ? atTop
-    : composeFilesIn(folderBelow(top, dir)).map((one) => (dir === '.' ? one : `${dir}/${one}`));
-  const unrelated = found.map((one) => unrelatedFile(top, one, dir));
-  const [first] = unrelated.every((one) => one !== null) ? unrelated : [];
-  const toGenerate = `to deploy the project: ${given.suggest(`--dir ${shellWord(dir)}${first?.flags}`)}`;
-  const toKeep = `to deploy that file: ${given.suggest(`--file ${shellWord(found[0] ?? '')}`)}`;
-  if (first !== undefined) {
-    const isAsked =
-      options.dir !== undefined ||
-      (running === null && first.isForLaptop && Object.keys(options).length > 0);
-    // A file that runs is only replaced if it has nothing but databases.
-    const mayReplace = first.isForLaptop || running === null || running === generatedName;
-    if ((isAsked && mayReplace) || (running === generatedName && first.isForLaptop)) {
-      yield { kind: 'note', text: `${first.message}, so it is left out; ${toKeep}` };
-      return yield* withGeneratedFile(source, revision, given);
-    }
-    if (running === null && first.isForLaptop)
-      throw new AppError({
-        code: 'CLI_NO_COMPOSE_FILE',
-        message: first.message,
-        hint: `${toGenerate}; ${toKeep}`,
-      });
-    yield {
-      kind: 'warning',
-      message: `${first.message}; ${mayReplace ? `${toGenerate}; ` : ''}${toKeep}, which ends this warning`,
-    };
-  }
-  if (isAtTop) return yield* withOptionsFile(source, given);
+  const atTop =
+    dir === '.' ? findProject(source, source).input.files.map((one) => relative(source.cwd, one)) : [];
+  const found =
+    atTop.length > 0
+      ? atTop
+      : composeFilesIn(folderBelow(top, dir)).map((one) => (dir === '.' ? one : `${dir}/${one}`));
+  const generating = withGeneratedFile(
+    source,
+    asking.parentFile ?? generatedFileOf(revision?.source),
+    given,
+  );
+  if (
+    yield* areLeftOut(
+      top,
+      { found, running: running ?? (asking.parentFile === undefined ? null : generatedName) },
+      given,
+    )
+  )
+    return yield* generating;
+  if (atTop.length > 0) return yield* withOwnFile(source, given);
   // With --dir, only a file with a usual name in that very directory counts.
   const usual = chooseFiles(`/${dir}`, new Set(top.names(dir)))?.files.slice(0, 1) ?? [];
-  const file = chooseFile(options.dir === undefined ? found : usual.map((one) => one.slice(1)), {
+  const file = chooseFile(given.dir === undefined ? found : usual.map((one) => one.slice(1)), {
     ...asking,
     running,
   });
-  if (file === null) return yield* withGeneratedFile(source, revision, given);
+  if (file === null) return yield* generating;
   yield {
     kind: 'note',
-    text:
-      dir === '.' ? `The commit has no compose file at its top, so ${file} is used` : `${file} is used`,
+    text: `${dir === '.' ? 'The commit has no compose file at its top, so ' : ''}${file} is used`,
   };
-  return yield* withOptionsFile({ ...source, file: [file] }, given);
+  return yield* withOwnFile({ ...source, file: [file] }, given);
+}
+
+/** Decides about compose files that don't build the project: they are left out, refused, or used with a warning. */
+async function* areLeftOut(
+  top: Folder,
+  { found, running }: { readonly found: readonly string[]; readonly running: string | null },
+  given: RunOptions,
+): Reporting<boolean> {
+  const { dir, suggest } = given;
+  const [first, ...others] = found.map((one) => unrelatedFile(top, one, dir));
+  if (first == null || others.includes(null)) return false;
+  const { message, isForLaptop, flags } = first;
+  const toGenerate = `to deploy the project: ${suggest(`--dir ${shellWord(dir ?? '.')}${flags}`)}`;
+  const toKeep = `to deploy that file: ${suggest(`--file ${shellWord(found[0] ?? '')}`)}`;
+  // A file that runs is only replaced if it has nothing but databases.
+  const mayReplace = isForLaptop || running === null || running === generatedName;
+  const hasOptions = appOptionRows.some(({ key }) => given[key] !== undefined);
+  const isImplied = isForLaptop && (running === generatedName || (running === null && hasOptions));
+  if (isImplied || (dir !== undefined && mayReplace)) {
+    yield { kind: 'note', text: `${message}, so it is left out; ${toKeep}` };
+    return true;
+  }
+  if (running === null && isForLaptop)
+    throw new AppError({ code: 'CLI_NO_COMPOSE_FILE', message, hint: `${toGenerate}; ${toKeep}` });
+  yield {
+    kind: 'warning',
+    message: `${message}; ${mayReplace ? `${toGenerate}; ` : ''}${toKeep}, which ends this warning`,
+  };
+  return false;
 }
 
 /**

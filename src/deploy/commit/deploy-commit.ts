@@ -86,7 +86,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
       yield* runTest(candidates.rename(tested), { ...job, testService }, access);
     // A domain or a database that was added during the build must not go away, even until the next run.
     const override = await overrideOf(projectName, client);
-    if (override !== job.override)
+    if (override !== source.override)
       newest = yield* loadCheckout({ ...loaded.source, override }, [], { owner, client });
     access.signal?.throwIfAborted();
   } catch (error) {

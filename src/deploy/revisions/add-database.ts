@@ -1,9 +1,10 @@
 import { badRequest } from '../../base/bad-request.ts';
 import { databaseFiles } from '../../init/databases.ts';
+import type { WantedDatabase } from '../../model/app-options.ts';
 import { settingsOwnerOf } from '../../model/generated-keys.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
-import { databaseNames, type OverrideEdit } from '../../model/revisions/override.ts';
+import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { checkServiceNames } from '../load-project.ts';
 
@@ -14,57 +15,72 @@ export type Present = {
   readonly project: Project | null;
 };
 
-/** The override file with a database. Errors: DAEMON_BAD_REQUEST, CLI_NO_SUCH_SERVICE. */
-export function withDatabase(
-  { database, service: given }: Extract<OverrideEdit, { kind: 'add-database' }>,
-  { projectName, text, project }: Present,
-): string {
+type Addition = Extract<OverrideAddition, { kind: 'database' }>;
+
+/** Checks that these services can get a database, and finds a network. Errors: DAEMON_BAD_REQUEST, CLI_NO_SUCH_SERVICE. */
+export function databaseFor(
+  { kind: database, variable }: WantedDatabase,
+  clients: readonly string[],
+  { projectName, project }: Omit<Present, 'text'>,
+): Addition {
   const names = databaseNames[database];
-  const byHand = `flotilla override show ${projectName} prints the override file, and override set replaces it`;
   const taken = Object.hasOwn(project?.services ?? {}, names.service)
     ? `service ${names.service}`
     : Object.hasOwn(project?.volumes ?? {}, names.volume) && `volume ${names.volume}`;
   if (taken)
     throw badRequest(
       `${projectName} has a ${taken} already`,
-      `write another database into the override file yourself: ${byHand}`,
+      `write another database into the override file yourself: ${byHand(projectName)}`,
     );
-  const service = given ?? clientIn(project, projectName);
-  checkServiceNames(project && Object.keys(project.services), [service]);
-  if (project?.services[service]?.environment?.[names.variable])
-    throw badRequest(
-      `service ${service} has ${names.variable} already, and would no longer use its present database`,
-      `first remove the variable from the compose file or from the repository's .env, or if it is stored, with: flotilla env rm ${projectName} ${names.variable}`,
-    );
+  checkServiceNames(project && Object.keys(project.services), clients);
+  const [networks, joiners] = [new Set<string>(), new Array<string>()];
+  for (const client of clients) {
+    const { network_mode: mode, networks: joined = {} } = project?.services[client] ?? {};
+    if (mode !== undefined)
+      throw badRequest(
+        `service ${client} has network_mode ${mode}, so it could not reach the database`,
+        'remove network_mode from its compose file, or name another service with --service',
+      );
+    const keys = Object.keys(joined);
+    const isOnDefault = keys.length === 0 || keys.includes('default');
+    // Other applications may be on an external network, so the database stays off it.
+    const own = isOnDefault
+      ? 'default'
+      : keys.find((key) => project?.networks?.[key]?.external !== true);
+    networks.add(own ?? 'default');
+    if (own === undefined) joiners.push(client);
+  }
+  if (networks.size === 1) networks.delete('default');
+  return { kind: 'database', database, variable, clients, networks: [...networks], joiners };
+}
+
+/** The override file with a database. Errors: DAEMON_BAD_REQUEST. */
+export function withDatabase(added: Addition, { projectName, text, project }: Present): string {
+  const { database: kind, clients, networks, joiners, variable = databaseNames[kind].variable } = added;
+  for (const service of clients)
+    if (project?.services[service]?.environment?.[variable])
+      throw badRequest(
+        `service ${service} has ${variable} already, and would no longer use its present database`,
+        "first remove the variable from the compose file or from the repository's .env, " +
+          `or if it is stored, with: flotilla env rm ${projectName} ${variable}`,
+      );
+  const join = (service: string, network: string): string =>
+    JSON.stringify({ services: { [service]: { networks: { [network]: {} } } } });
   const edited = withAdditions(text, [
-    ...databaseFiles({ kind: database }, [service]),
-    ...(project === null ? [] : commonNetwork(project, { client: service, server: names.service })),
+    ...databaseFiles({ kind, variable }, clients),
+    ...networks.map((one) => join(databaseNames[kind].service, one)),
+    ...joiners.map((one) => join(one, 'default')),
   ]);
   if (edited !== null) return edited;
   throw badRequest(
     `the database can't be added to the override file of ${projectName}`,
-    `unless it has one already, write environment, depends_on and networks of ${service} as mappings, ` +
-      `without aliases; ${byHand}`,
+    `unless it has one already, write environment, depends_on and networks of ${clients.join(', ')} as mappings, ` +
+      `without aliases; ${byHand(projectName)}`,
   );
 }
 
-/** The compose file, if one is needed, that lets a service with networks of its own reach the database. */
-export function commonNetwork(
-  { services, networks }: Project,
-  { client, server }: { readonly client: string; readonly server: string },
-): string[] {
-  const { network_mode: mode, networks: joined = {} } = services[client] ?? {};
-  if (mode !== undefined)
-    throw badRequest(
-      `service ${client} has network_mode ${mode}, so it could not reach the database`,
-      'remove network_mode from its compose file, or name another service with --service',
-    );
-  const keys = Object.keys(joined);
-  if (keys.length === 0 || keys.includes('default')) return [];
-  // Other applications may be on an external network, so the database stays off it.
-  const own = keys.find((key) => networks?.[key]?.external !== true);
-  const [joiner, network] = own === undefined ? [client, 'default'] : [server, own];
-  return [JSON.stringify({ services: { [joiner]: { networks: { [network]: {} } } } })];
+function byHand(projectName: string): string {
+  return `flotilla override show ${projectName} prints the override file, and override set replaces it`;
 }
 
 /** The service that is the application itself. */

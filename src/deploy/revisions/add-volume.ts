@@ -2,7 +2,7 @@ import { badRequest } from '../../base/bad-request.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { keyOf, listOf } from '../../init/template.ts';
 import { appOptionsProblem } from '../../model/app-options.ts';
-import { isDatabaseName, keepDataKey, volumeKeyOf } from '../../model/generated-keys.ts';
+import { isLinkedFile, keepDataKey, volumeKeyOf } from '../../model/generated-keys.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { clientIn, type Present } from './add-database.ts';
@@ -16,7 +16,7 @@ export function withVolume(
   { projectName, text, project }: Present,
 ): string {
   const path = cleanPath(given.path);
-  if (!path.startsWith('/') || isDatabaseName(path) || appOptionsProblem({ volumes: [path] }) !== null)
+  if (!path.startsWith('/') || isLinkedFile(path) || appOptionsProblem({ volumes: [path] }) !== null)
     throw badRequest(
       `a volume needs the whole path of a directory in the container, such as /app/uploads, not ${JSON.stringify(given.path)}`,
       `flotilla status ${projectName} names the directories with data`,

@@ -7,6 +7,7 @@ import type { Project } from '../../model/project.ts';
 import {
   type DatabaseKind,
   databaseNames,
+  type OverrideAddition,
   type OverrideEdit,
   overridePath,
 } from '../../model/revisions/override.ts';
@@ -17,6 +18,8 @@ import { lastOf, type Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { hasError, invalidProject, ProjectError } from '../project-error.ts';
 import { newReader } from '../read-project.ts';
+import { withDatabase } from './add-database.ts';
+import { withVolume } from './add-volume.ts';
 import { loadGenerating } from './generated-variables.ts';
 import { openSource } from './open-source.ts';
 import { editedOverride } from './override-edits.ts';
@@ -89,6 +92,27 @@ async function* removeDatabase(client: Client<unknown>, project: string, kind: D
       yield { kind: 'progress', step: 'change', event };
   const message = `the data stays in the volume ${scopedName(project, volume)}, which the database gets if you add it again`;
   yield { kind: 'warning', message };
+}
+
+export type AdditionsJob = Omit<OverrideJob, 'edit'> & {
+  readonly additions: readonly OverrideAddition[];
+};
+
+/** Stores the override file with what a run has asked for. That run deploys it. */
+export async function addToOverrideFile(
+  { projectName, additions }: AdditionsJob,
+  client: Client<unknown>,
+): Promise<void> {
+  const { text: stored = null } = await client.call(readOverride, { project: projectName });
+  let text = stored ?? '';
+  for (const one of additions) {
+    const present = { projectName, text, project: null };
+    text = one.kind === 'volume' ? withVolume(one, present) : withDatabase(one, present);
+  }
+  await client.call(storeOverride, {
+    project: projectName,
+    body: { text, replaces: stored, isOfRun: true },
+  });
 }
 
 async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {

@@ -6,7 +6,7 @@ import type { Project, Service } from '../../model/project.ts';
 import type { OverrideEdit } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
-import { withDatabase } from './add-database.ts';
+import { clientIn, databaseFor, withDatabase } from './add-database.ts';
 import { withoutDatabase } from '../../spec/print/edit-databases.ts';
 import { withVolume } from './add-volume.ts';
 
@@ -26,8 +26,11 @@ type Edited = {
 /** The override file after an edit. Errors: DAEMON_BAD_REQUEST, INGRESS_NO_ROUTE, CLI_NO_SUCH_SERVICE. */
 export async function editedOverride(edit: OverrideEdit, present: Present): Promise<Edited> {
   if (edit.kind === 'replace') return { text: edit.text };
-  if (edit.kind === 'add-database')
-    return { text: withDatabase(edit, { ...present, project: await present.loadRunning() }) };
+  if (edit.kind === 'add-database') {
+    const running = { ...present, project: await present.loadRunning() };
+    const client = edit.service ?? clientIn(running.project, present.projectName);
+    return { text: withDatabase(databaseFor({ kind: edit.database }, [client], running), running) };
+  }
   if (edit.kind === 'add-volume')
     return { text: withVolume(edit, { ...present, project: await present.loadRunning() }) };
   const { projectName } = present;
@@ -36,7 +39,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
     if (text !== null) return { text };
     throw badRequest(
       `the override file of ${projectName} has no ${edit.database} database`,
-      "if it is in the application's own compose file, remove it there; if --with has added it, give --with ''",
+      "if it is in the application's own compose file, remove it there",
     );
   }
   const host = hostOf(edit.host);

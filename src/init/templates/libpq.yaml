@@ -4,4 +4,4 @@ services:
       PGHOST: db
       PGUSER: app
       PGDATABASE: app
-      PGPASSWORD: ${DB_PASSWORD:?}
+      PGPASSWORD: ${DB_PASSWORD:-}

@@ -1,5 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { isDatabaseName } from '../generated-keys.ts';
+import { isDatabaseName, isLinkedFile } from '../generated-keys.ts';
 import { databaseFilesAmong, isDatabaseDirectory } from './database-files.ts';
 import type { OwnData } from './own-data.ts';
 
@@ -71,7 +71,7 @@ export function dataPlaces({ files, headOf, namesInImage, named }: WrittenFiles)
       if (!isDatabase && (!isUpload || system.test(file) || built.has(topAdded(dir)))) continue;
       const path = isDatabase ? dir : (uploads ?? topAdded(dir));
       if (!hasCode(path)) add(path, 'directory', file);
-      else if (isDatabaseName(withoutLog(file))) add(withoutLog(file), 'file', file);
+      else if (isLinkedFile(withoutLog(file))) add(withoutLog(file), 'file', file);
       else add(path, 'mixed', file);
     }
   }

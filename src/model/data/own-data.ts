@@ -1,7 +1,7 @@
 import { flag, named, object, oneOf, text, type ValueOf } from '../../base/shape.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { optionCommand } from '../app-options.ts';
-import { settingsOwnerOf } from '../generated-keys.ts';
+import { linkedSuffix, settingsOwnerOf } from '../generated-keys.ts';
 import type { Service } from '../project.ts';
 
 export type OwnData = ValueOf<typeof ownDataShape>;
@@ -38,7 +38,9 @@ export function ownDataAdvice(
   const add = (dir: string): string =>
     `flotilla volume add ${shellWord(dir)} -p ${projectName} --service ${settingsOwnerOf(service) ?? serviceName}`;
   if (form === 'directory') return `to turn it into a volume with its present files: ${add(path)}`;
-  if (form === 'file' && service?.build?.dockerfile_inline !== undefined)
+  // A program that replaces its file instead of writing to it also replaces the link.
+  const wasLinked = service?.volumes?.some((one) => one.target === path + linkedSuffix) === true;
+  if (form === 'file' && !wasLinked && service?.build?.dockerfile_inline !== undefined)
     return `to move it into a volume: ${optionCommand({ isUpload, owner: projectName }, `--volume ${shellWord(path)}`)}`;
   return `a volume there would hide the code, so let the program write to /data, and run: ${add('/data')}`;
 }

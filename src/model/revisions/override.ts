@@ -1,4 +1,14 @@
-import { integer, object, oneOf, optional, text, type ValueOf, variants } from '../../base/shape.ts';
+import {
+  integer,
+  listOf,
+  object,
+  oneOf,
+  optional,
+  text,
+  textLike,
+  type ValueOf,
+  variants,
+} from '../../base/shape.ts';
 import { type Collection, collection } from '../record.ts';
 
 /** By application: a compose file that every deployment merges last. Loaders trust it, so only admins write it. */
@@ -41,4 +51,21 @@ export const overrideEdit = variants('kind', {
   'add-volume': object({ kind: oneOf('add-volume'), path: text, service: optional(text) }),
   'remove-route': object({ kind: oneOf('remove-route'), host: text }),
   'remove-database': object({ kind: oneOf('remove-database'), database: oneOf(...databaseKinds) }),
+});
+
+const composeName = textLike('the name of a service or a network', /^[\w.-]{1,255}$/);
+
+/** A database or a volume for the override file, with all that depends on the application's files. */
+export type OverrideAddition = ValueOf<typeof overrideAddition>;
+export const overrideAddition = variants('kind', {
+  database: object({
+    kind: oneOf('database'),
+    database: oneOf(...databaseKinds),
+    variable: optional(textLike('the name of a variable', /^[A-Za-z_]\w*$/)),
+    clients: listOf(composeName),
+    /** The networks that the database joins, and the clients that join the default network instead. */
+    networks: listOf(composeName),
+    joiners: listOf(composeName),
+  }),
+  volume: object({ kind: oneOf('volume'), path: text, service: composeName }),
 });

@@ -15,10 +15,13 @@ export function withoutDatabase(text: string, kind: DatabaseKind): string | null
   const document: Document = parseDocument(text);
   const services = document.get('services');
   if (document.errors.length > 0 || !isMap(services) || !databasesIn(text).includes(kind)) return null;
-  const { service, volume, variable } = databaseNames[kind];
+  const { service, volume } = databaseNames[kind];
   for (const name of services.items.map(({ key }) => (isScalar(key) ? key.value : key))) {
-    const address = ['services', name, 'environment', variable];
-    if (String(document.getIn(address)).includes(`@${service}:`)) prune(document, address);
+    const variables = services.getIn([name, 'environment']);
+    const addresses = isMap(variables)
+      ? variables.items.filter(({ value }) => String(value).includes(`@${service}:`))
+      : [];
+    for (const { key } of addresses) prune(document, ['services', name, 'environment', key]);
     const needed = services.getIn([name, 'depends_on']);
     const key = isSeq(needed)
       ? needed.items.findIndex((one) => isScalar(one) && one.value === service)

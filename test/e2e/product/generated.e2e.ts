@@ -88,6 +88,17 @@ test('a failed migration leaves the former version running, and its later writes
   expect(await inWeb('touch /new/a && echo $(cat store/a)')).toBe('early late');
 }, 240_000);
 
+test('the database and the volume of options outlast a rollback, and a removed database stays away', async () => {
+  change('four');
+  await ok('deploy -p notes --with redis:QUEUE --volume more');
+  await inWeb('echo kept >more/a');
+  await ok('rollback -p notes');
+  expect(await inWeb('echo $(cat more/a) $QUEUE $(cat main.sh)')).toMatch(/^kept redis:.*three$/);
+  await ok('database rm redis -p notes');
+  await ok('deploy -p notes');
+  expect(await inWeb('echo $(cat more/a) $QUEUE')).toBe('kept');
+}, 400_000);
+
 test('a new domain is requested, and a server error comes with the last lines', async () => {
   await needDebian('haproxy=haproxy');
   expect(await ok('domain add notes.localhost -p notes')).toMatch(/status 500[^]*no such table/);

@@ -1,3 +1,4 @@
+import { settleOptions } from '../../../api/overrides.ts';
 import { planProject, updateService, upProject } from '../../../api/deploy.ts';
 import {
   compareProjectFiles,
@@ -60,6 +61,7 @@ export const projectRules: readonly Rule[] = [
   ofProject(revisions.readVariables),
   ofProject(revisions.changeVariables),
   ofProject(revisions.generateVariables),
+  ofProject(settleOptions),
   ofProject(revisions.readOverride, {
     show: (found, { isViewer }) => (isViewer ? {} : found),
   }),

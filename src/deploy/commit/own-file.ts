@@ -1,0 +1,51 @@
+import { relative } from 'node:path';
+import { isForDevelopment } from '../../init/command.ts';
+import { keysInSources } from '../../init/doubts.ts';
+import { appOptionRows } from '../../model/app-options.ts';
+import { keepDataKey } from '../../model/generated-keys.ts';
+import { writtenServices } from '../../spec/print/add-to-file.ts';
+import type { Reporting } from '../events.ts';
+import type { ProjectSource } from '../load-project.ts';
+import { findProject } from '../read-project.ts';
+import { sourceFolder } from '../source-folder.ts';
+import { type ChosenFiles, dotenvWarnings, type RunOptions, variablesIn } from './generated-file.ts';
+
+/** Takes the project's own compose files, and warns of what doesn't suit production. */
+export async function* withOwnFile(source: ProjectSource, options: RunOptions): Reporting<ChosenFiles> {
+  const folder = sourceFolder(source.cwd);
+  // With a slash in its path, a file that can't be read counts as missing.
+  const top = { ...folder, text: (path: string) => folder.text(`./${path}`) };
+  const texts = findProject(source, source).input.files.map(
+    (one) => top.text(relative(source.cwd, one)) ?? '',
+  );
+  const built = texts.flatMap(writtenServices).filter((one) => 'build' in one);
+  const variables = [
+    ...Object.keys(source.variables ?? {}),
+    ...[...texts, source.override ?? ''].flatMap(variablesIn),
+  ];
+  // Another file may replace a command.
+  const commands =
+    texts.length > 1
+      ? []
+      : built.flatMap((one) => ('profiles' in one ? [] : [one['command']].flat().join(' ')));
+  const warnings = [
+    ...appOptionRows
+      .filter(({ key }) => options[key] !== undefined && !['dir', 'volumes', 'databases'].includes(key))
+      .map(
+        ({ flag }) =>
+          `${flag} has no effect, because the project has a compose file; to remove it: ${options.suggest(`${flag} ''`)}`,
+      ),
+    ...commands
+      .filter(isForDevelopment)
+      .map(
+        (line) =>
+          `the compose file seems to start a server for development (${line}); move that command into compose.override.yaml`,
+      ),
+    ...(built.length === 0 ? [] : keysInSources(top, {}, { variables })),
+    ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
+      ? dotenvWarnings(top, variables, options)
+      : []),
+  ];
+  for (const message of warnings) yield { kind: 'warning', message, isForEnd: true };
+  return { source };
+}

@@ -1,0 +1,89 @@
+import type { Client } from '../../api/client.ts';
+import { settleOptions } from '../../api/overrides.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { volumePath } from '../../init/steps.ts';
+import { wantedDatabases } from '../../model/app-options.ts';
+import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { isLinkedFile } from '../../model/generated-keys.ts';
+import type { Project } from '../../model/project.ts';
+import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
+import { lastOf, type Reporting } from '../events.ts';
+import type { ProjectSource } from '../load-project.ts';
+import { ProjectError } from '../project-error.ts';
+import { clientIn, databaseFor, ownServices } from '../revisions/add-database.ts';
+import { loadGenerating } from '../revisions/generated-variables.ts';
+import { overrideOf } from '../revisions/open-source.ts';
+import type { RunOptions } from './generated-file.ts';
+
+/** `workDir`: that of a generated file's server. Such a file links single files itself. */
+type Settling = RunOptions & {
+  readonly client: Client<unknown>;
+  readonly workDir?: string | null | undefined;
+};
+
+/**
+ * Moves the databases and volumes of the options into the override file, so that they outlast rollbacks.
+ * Errors: DAEMON_BAD_REQUEST.
+ */
+export async function* withSettledOptions(
+  source: ProjectSource,
+  options: Settling,
+): Reporting<ProjectSource> {
+  const { owner, client, workDir, databases = [], suggest } = options;
+  const volumes = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
+  // A preview gets them once its application has run.
+  if (volumes.length + databases.length === 0 || source.projectName !== owner) return source;
+  try {
+    const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
+      .deployment;
+    const additions = yield* newDatabases(project, options);
+    for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
+      const service = clientIn(project, owner);
+      if (project.services[service]?.volumes?.some((one) => one.target === path)) continue;
+      additions.push({ kind: 'volume', path, service });
+      yield { kind: 'note', text: `The override file gets a volume for ${path} of ${service}` };
+    }
+    await client.call(settleOptions, {
+      project: owner,
+      body: { additions, settled: { volumes, databases } },
+    });
+  } catch (error) {
+    // The run loads the files next, and reports this with its own hints.
+    if (error instanceof ProjectError) return source;
+    if (!isAppError(error, 'DAEMON_BAD_REQUEST')) throw error;
+    const hint = `deploy without these options (${suggest("--with '' --volume ''")}), and use database add or volume add: ${error.hint}`;
+    throw new AppError({ code: error.code, message: error.message, hint });
+  }
+  return { ...source, override: await overrideOf(owner, client) };
+}
+
+async function* newDatabases(project: Project, options: Settling): Reporting<OverrideAddition[]> {
+  const additions: OverrideAddition[] = [];
+  const clients = ownServices(project);
+  for (const wanted of wantedDatabases(options)) {
+    const { kind, variable = databaseNames[kind].variable } = wanted;
+    const [present] =
+      Object.entries(project.services).find(
+        ([, { image = '' }]) => databaseFamilyOf(image) === databaseFamilyOf(kind),
+      ) ?? [];
+    if (present !== undefined) {
+      yield {
+        kind: 'note',
+        text: `--with ${kind} adds nothing, because the service ${present} is such a database`,
+      };
+      continue;
+    }
+    additions.push(databaseFor(wanted, clients, { projectName: options.owner, project }));
+    yield {
+      kind: 'note',
+      text: `The override file gets ${kind}, with ${variable} for ${clients.join(', ')}`,
+    };
+    if (clients.some((one) => project.services[one]?.environment?.[variable]))
+      yield {
+        kind: 'warning',
+        message: `--with ${kind} replaces another value of ${variable}; to use that again: flotilla database rm ${kind} -p ${options.owner}`,
+        isForEnd: true,
+      };
+  }
+  return additions;
+}
