@@ -24,7 +24,9 @@ export async function describeStatus(
   { project, nodeId }: { readonly project: string | undefined; readonly nodeId: string },
 ): Promise<ClusterStatus> {
   const { queries, clock } = context;
-  const { problems: surveyed, reports, proxies } = await survey(context);
+  const canAsk = project !== undefined && context.store.leadership().leaderId !== null;
+  const ownData = canAsk ? await ownDataOf(context, lastingTasks(context, project)) : [];
+  const { problems: surveyed, reports, proxies } = await survey(context, ownData);
   const names = queries
     .all('project')
     .filter(
@@ -93,7 +95,9 @@ export async function describeStatus(
   return {
     applications,
     ...(mounts.length === 0 ? {} : { mounts }),
-    ...(project !== undefined && { protection: await protectionOf(context, project) }),
+    ...(project !== undefined && {
+      protection: await protectionOf(context, project, ownData.map(ownDataText)),
+    }),
     ...(silences.length === 0 ? {} : { silences }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),
     nodes: queries
@@ -102,11 +106,14 @@ export async function describeStatus(
   };
 }
 
-async function protectionOf(context: ManagerContext, project: string): Promise<Protection> {
+async function protectionOf(
+  context: ManagerContext,
+  project: string,
+  outside: readonly string[],
+): Promise<Protection> {
   const protection = describeProtection(context.records, project);
   // Other nodes are only reached through a leader.
   if (context.store.leadership().leaderId === null) return protection;
-  const outside = (await ownDataOf(context, lastingTasks(context, project))).map(ownDataText);
   const unsaved = [...new Set([...protection.unsaved, ...outside])];
   return {
     ...protection,

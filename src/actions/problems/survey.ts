@@ -13,6 +13,7 @@ import { hostRecords } from './host-records.ts';
 
 type Answers = {
   readonly reports: ReadonlyMap<string, ReceivedReport>;
+  readonly ownData?: ReceivedReport['ownData'];
   readonly proxies: readonly AskedProxy[];
 };
 export type Survey = Answers & { readonly problems: readonly ClusterProblem[] };
@@ -32,9 +33,9 @@ const recentMs = 10_000;
 const memoryOf = derived<object, Memory>(() => ({ problems: [], foundMs: -Infinity, round: null }));
 
 /** The problems of the cluster, from this manager's store and from the answers of the nodes. */
-export async function survey(context: ManagerContext): Promise<Survey> {
+export async function survey(context: ManagerContext, ownData?: Answers['ownData']): Promise<Survey> {
   const answers = await recentAnswers(context, memoryOf(context.store));
-  return { ...answers, problems: await problemsFrom(context, answers) };
+  return { ...answers, problems: await problemsFrom(context, { ...answers, ownData }) };
 }
 
 /** Those that notifications, a page or a command have just found. Otherwise, it asks the nodes itself. */
@@ -65,6 +66,7 @@ async function problemsFrom(
       : new Map<string, string>(),
     nowMs: clock.nowMs(),
     reports: answers.reports,
+    ownData: answers.ownData,
     histories: Map.groupBy(
       answers.proxies.flatMap((one) => one.report?.history ?? []),
       (one) => one.routeId,

@@ -7,8 +7,9 @@ import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 
 /** Data that a container with a generated compose file has written outside of its volumes. */
-export function* dataOutsideVolumes({ view, reports }: Facts): Iterable<Finding> {
-  for (const one of [...reports.values()].flatMap(({ ownData = [] }) => ownData)) {
+export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Facts): Iterable<Finding> {
+  const reported = [...reports.values()].flatMap(({ ownData = [] }) => ownData);
+  for (const one of [...reported, ...fresh.filter(({ isKept }) => isKept)]) {
     const { projectName, serviceName, path } = one;
     const service = servicesOfProject(view, projectName).find(({ name }) => name === serviceName);
     // A report can be a few seconds older than the deployment that has added the volume.

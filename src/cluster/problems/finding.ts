@@ -25,6 +25,8 @@ export type Facts = Now & {
   readonly pollErrors: ReadonlyMap<string, string>;
   /** The addresses that DNS has for the hosts of routes; only while a node is down. */
   readonly hostRecords?: ReadonlyMap<string, readonly string[]>;
+  /** Data outside volumes that has just been looked for. That of the reports can be a minute old. */
+  readonly ownData?: ReceivedReport['ownData'];
   readonly hasQuorum: boolean;
   /** The members of the store that don't answer the leader. */
   readonly silentMembers: readonly {

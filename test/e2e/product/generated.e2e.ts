@@ -89,6 +89,7 @@ test('a failed migration leaves the former version running, and its later writes
 }, 240_000);
 
 test('the database and the volume of options outlast a rollback, and a removed database stays away', async () => {
+  for (const line of ['pull redis', 'tag redis redis:8']) await ok(line);
   change('four');
   await ok('deploy -p notes --with redis:QUEUE --volume more');
   await inWeb('echo kept >more/a');
