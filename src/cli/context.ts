@@ -28,6 +28,8 @@ export type CliContext = {
   readonly isCalledDocker?: boolean;
   /** The word after `flotilla` or `flotilla container`. */
   commandName?: string | undefined;
+  /** Set if a link has chosen the server. It follows that server's hints, whose commands may not follow the link. */
+  linkNote?: string;
   readonly nowMs: () => number;
   /** How to print errors and warnings. Set from `--progress` and `--ansi` before the command runs. */
   readonly messages: { isJson: boolean; isColoured: boolean };

@@ -27,7 +27,7 @@ const everyday: readonly (readonly [call: string, about: string])[] = [
   ['status', 'Show the applications, and what is wrong'],
   ['logs [-f] [SERVICE]', 'Show the logs'],
   ['exec SERVICE COMMAND', 'Run a command in a service'],
-  ['restart [SERVICE]', 'Restart the application, or a service'],
+  ['restart SERVICE', 'Restart a service'],
   ['rollback [REVISION]', 'Return to the former code'],
   ['app history|stop|start|rm', 'List its revisions, stop it, or remove it'],
   ['env ls|set|rm|apply', 'Store variables (KEY=VALUE), then apply them'],

@@ -24,8 +24,14 @@ const localCommands: readonly string[] = ['doctor', 'rootless', 'store'];
 /** In a linked checkout, these go to its server. Docker's commands, such as `compose` and `ps`, don't. */
 const linkedCommands: readonly string[] = (
   'app audit backup database domain env git ingress job node notify ' +
-  'override permit silence status ui user why'
+  'override permit service silence status ui user why'
 ).split(' ');
+
+/** The same for single commands of a group. `swarm leave` and `volume rm` are not among them. */
+const linkedVerbs: Readonly<Record<string, readonly string[]>> = {
+  swarm: ['init', 'join-token', 'unlock', 'update', 'upgrade'],
+  volume: ['accept-loss', 'move', 'promote', 'put-back', 'restore'],
+};
 
 /** These need the file modes or the programs of Linux or macOS from their beginning. */
 const unixCommands: readonly string[] = [...localCommands, 'build', 'deploy', 'setup'];
@@ -82,7 +88,9 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
   if (!rest.includes('--help')) {
     if (unixCommands.includes(name)) refuseOnWindows(`\`flotilla ${name}\``);
-    if (linkedCommands.includes(name) && context.isCalledDocker !== true)
+    const isLinked =
+      linkedCommands.includes(name) || linkedVerbs[name]?.includes(rest[0] ?? '') === true;
+    if (isLinked && context.isCalledDocker !== true)
       (await import('./application/links.ts')).followLink(context);
   }
   context.commandName = name === 'container' ? rest[0] : name;

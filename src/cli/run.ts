@@ -42,6 +42,9 @@ export async function runIn(context: CliContext, args: readonly string[]): Promi
     if (reason !== undefined && context.messages.isJson) err.write(errorLine(reason));
     else if (reason !== undefined)
       printError(err, reason, { ...context.messages, isCalledDocker: context.isCalledDocker === true });
+    const hasHint = reason instanceof AppError && reason.hint !== undefined && exitCodeOf(reason) === 1;
+    if (hasHint && context.linkNote !== undefined && !context.messages.isJson)
+      await err.write(context.linkNote);
     if (error instanceof ExitWith) return error.exitCode;
     return context.isCalledDocker === true ? dockerExitCodeOf(error, args) : exitCodeOf(error);
   }

@@ -89,6 +89,7 @@ describe('the application of a command', () => {
   test.for([
     'domain add blog',
     'domain add',
+    'restart',
     'env rm blog',
     'env ls -p a b',
     'git add blog',
@@ -97,6 +98,21 @@ describe('the application of a command', () => {
   ])('`%s` is refused before it reaches the daemon', async (line) =>
     expect(await laptop().run(line)).toMatchObject({ code: 3, requests: [] }),
   );
+
+  test('is never that of a compose file above its repository, or in the home directory', async () => {
+    const { home, open } = laptop();
+    writeFileSync(join(home, 'compose.yaml'), 'name: home');
+    expect(await checkoutOf(open().context, {})).toEqual({
+      name: 'shop',
+      directory: join(home, 'shop'),
+    });
+    writeFileSync(join(home, 'shop/compose.yaml'), 'name: wiki');
+    mkdirSync(join(home, 'shop/vendor/src'));
+    expect(await checkoutOf(open({ dir: 'shop/vendor/src' }).context, {})).toEqual({
+      name: 'vendor',
+      directory: join(home, 'shop/vendor'),
+    });
+  });
 
   test('has the name in the compose file, also from a subdirectory', async () => {
     const { home, open } = laptop();
@@ -116,6 +132,7 @@ describe('a linked checkout', () => {
     ['env ls', { more: { DOCKER_HOST: 'ssh://other' } }, 'ssh://other', '/store/'],
     ['env ls', { more: { DOCKER_CONTEXT: 'default' } }, 'local', '/store/'],
     ['compose -p shop down', {}, 'local', '/shop/'],
+    ['service ls', {}, 'ssh://far', '/services'],
     ['ps', {}, 'local', '/containers'],
   ])('sends `%s` with %j to %s', async ([line, place, address, path]) => {
     const ran = await (await linked()).run(line, place);

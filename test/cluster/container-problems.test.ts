@@ -64,7 +64,7 @@ describe('containers', () => {
 
   test('the fix for an unhealthy container names a restart, which a deployment would not make', () => {
     const [{ fix }] = problemsOf(withTask(deployed(), { health: 'unhealthy' }));
-    expect(fix).toContain('if it only hangs: `flotilla compose -p shop restart web`');
+    expect(fix).toContain('if it only hangs: `flotilla restart -p shop web`');
   });
 
   test('a problem keeps its ID and its beginning when its kind changes', () => {

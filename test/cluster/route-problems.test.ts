@@ -233,7 +233,7 @@ describe('failing requests', () => {
     world.decide(() => [patch(database, { desired: 'stopped' })]);
     world.settle();
     expect(problemsOf(world, failing(world))).toMatchObject([
-      { fix: 'front depends on web, which was stopped: `flotilla compose -p shop start web`' },
+      { fix: 'front depends on web, which was stopped: `flotilla app start -p shop web`' },
     ]);
   });
 

@@ -23,14 +23,14 @@ async function removed() {
   return { ...parts, left: async () => (await run('env ls app')) + (await run('volume ls --kept')) };
 }
 
-test('a removed application keeps its data and its generated passwords for a week', async () => {
+test('a removed application keeps its data and its variables for a week', async () => {
   const { left, world, running, attempt } = await removed();
   expect(running()).toEqual([]);
   for (const kept of ['PASSWORD', 'app_data.moved', 'app_data.removed'])
     expect(await left()).toContain(kept);
-  expect(await left()).not.toContain('COLOUR');
+  expect(await left()).toContain('COLOUR');
   await world.pass(70_000);
-  expect(await left()).not.toMatch(/PASSWORD|app_data.moved/);
+  expect(await left()).not.toMatch(/PASSWORD|COLOUR|app_data.moved/);
   expect(await attempt('app rm app --force')).toContain('CLUSTER_PROJECT_NOT_FOUND');
 });
 

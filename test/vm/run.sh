@@ -61,10 +61,10 @@ kvm_boots() {
 accel=${VM_ACCEL:-}
 if [ -z "$accel" ]; then if kvm_boots; then accel=kvm; else accel=tcg; fi; fi
 # qemu translates a program again for each address that it is loaded at, and vector instructions and the guards against
-# speculation are slow to emulate. On a busy host, the kernel's check of its timer fails.
+# speculation are slow to emulate. On a busy host, the kernel's check of its timer fails, and systemd's limits are too short.
 case $accel in
   kvm) cpu=host words= ;;
-  *) cpu=$emulated words='norandmaps mitigations=off no_timer_check' ;;
+  *) cpu=$emulated words='norandmaps mitigations=off no_timer_check systemd.default_device_timeout_sec=900 systemd.default_timeout_start_sec=900' ;;
 esac
 tests=${VM_TESTS:-}
 words+=" vm.tests=${tests// /,}"

@@ -2,7 +2,12 @@ import { changeOverride, settleOptions, storeOverride } from '../../api/override
 import { readOverride } from '../../api/revisions.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Queries } from '../../manager/queries.ts';
-import { overrideCharsMax, overrideRecords } from '../../model/revisions/override.ts';
+import {
+  type DatabaseKind,
+  databaseNames,
+  overrideCharsMax,
+  overrideRecords,
+} from '../../model/revisions/override.ts';
 import { type Action, managerAction } from '../action.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { appOptionRecords } from '../../model/app-options.ts';
@@ -17,6 +22,7 @@ import { overrideOf } from './variables.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { storedAppOptions } from './app-options.ts';
+import { databaseFamilyOf } from '../../model/data/database-files.ts';
 
 const overridesMax = 1_000;
 
@@ -77,6 +83,7 @@ export const overrideActions: readonly Action[] = [
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
     if (body.kind === 'remove-database') refuseDatabaseOfOption(context.queries, project, body.database);
+    if (body.kind === 'add-database') refuseOtherFiles(context.queries, project, body.database);
     const nodes = context.queries.all('node');
     const lack = body.kind === 'add-volume' ? clusterGap(nodes, 'ownData') : null;
     if (lack !== null)
@@ -99,6 +106,30 @@ function refuseDatabaseOfOption(queries: Queries, project: string, kind: string)
   throw badRequest(
     `${project} has this database from the option --with ${kind}`,
     `to remove it, and keep its volume: ${optionCommand(way, flags)}`,
+  );
+}
+
+/** PostgreSQL and MariaDB use the same name for their volume, which outlasts `database rm`. */
+function refuseOtherFiles(queries: Queries, project: string, kind: DatabaseKind): void {
+  const { service, volume: key } = databaseNames[kind];
+  if (queries.services(project).some((one) => one.name === service)) return;
+  const volume = queries
+    .all('volume')
+    .find((one) => one.projectName === project && one.key === key && one.desired === 'present');
+  const former = queries
+    .all('definition')
+    .filter((one) => one.projectName === project && one.serviceName === service)
+    .toSorted((a, b) => a.createdMs - b.createdMs)
+    .at(-1)?.spec.image;
+  if (
+    volume === undefined ||
+    former === undefined ||
+    databaseFamilyOf(former) === databaseFamilyOf(kind)
+  )
+    return;
+  throw badRequest(
+    `volume ${volume.name} still has the files of ${former}`,
+    `to delete them: flotilla volume rm ${volume.name}`,
   );
 }
 

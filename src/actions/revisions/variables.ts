@@ -183,24 +183,12 @@ export function keepVariables(table: RecordTable, project: string): void {
   if (Object.keys(all).length > 0) table.put(variableRecords, `${project}/production`, all);
 }
 
-export function removeVariables(table: RecordTable, project: string): void {
-  for (const set of variableSets) table.remove(variableRecords, `${project}/${set}`);
-}
-
-/** Removes the variables of an application that are not wanted. */
-export function retainVariables(
+export function removeVariables(
   table: RecordTable,
   project: string,
-  isWanted: (variable: Variable, set: VariableSet) => boolean,
+  sets: readonly VariableSet[] = variableSets,
 ): void {
-  for (const set of variableSets) {
-    const key = `${project}/${set}`;
-    const wanted = Object.entries(table.get(variableRecords, key) ?? {}).filter(([, one]) =>
-      isWanted(one, set),
-    );
-    if (wanted.length === 0) table.remove(variableRecords, key);
-    else table.put(variableRecords, key, Object.fromEntries(wanted));
-  }
+  for (const set of sets) table.remove(variableRecords, `${project}/${set}`);
 }
 
 function storedIn(table: Table, { project, set = 'production' }: Place): Variables {

@@ -64,7 +64,7 @@ export const clusterCodes = {
   CLUSTER_PROMOTION_REFUSED: "A volume has no standby copy, or the node of the copy can't take over.",
   CLUSTER_DATA_OUTSIDE_VOLUME: 'A container has written a database or uploads outside of its volumes.',
   CLUSTER_VOLUME_KEPT:
-    'A removed volume had backups or a standby copy, so its files are kept for a week; ' +
+    'The files of a removed volume are kept for a week; ' +
     'or a removed application has left files in its own directory.',
   CLUSTER_DATA_BUSY:
     "Another command is moving, backing up or restoring the data, or its container can't be interrupted.",

@@ -5,23 +5,32 @@ import { linkedName } from '../compose/linked-name.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { refuse } from '../project-diagnostics.ts';
+import { isWithin } from '../../base/absolute-path.ts';
+import { namesIn } from '../../os/compose-host.ts';
+import { resolvedPath } from '../../os/sync-files.ts';
+import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
+import { isTopOfCheckout } from './links.ts';
 
-/** The directory of the nearest compose file, or else the current one. */
-export function directoryOf(context: CliContext): string {
-  return findProject(context, {}).input.workingDir;
+/**
+ * The nearest directory with a compose file or a repository, or else the current one. It never climbs to the home
+ * directory, because `deploy` sends all that the result contains.
+ */
+export function directoryOf({ cwd, env }: CliContext): string {
+  const home = resolvedPath(env['HOME'] ?? '/') ?? '/';
+  const below = foldersUpwards(cwd).filter((one) => one !== '/' && !isWithin(one, home));
+  return below.find(isTopOfCheckout) ?? cwd;
 }
 
 /** The name that Compose gives to the current directory, which needs no compose file for it. */
 export async function nameOfDirectory(context: CliContext, file: readonly string[]): Promise<string> {
-  const flags = { file, ...(file.length > 0 ? { projectDirectory: directoryOf(context) } : {}) };
+  const directory = directoryOf(context);
+  const hasFiles = file.length > 0 || chooseFiles(directory, namesIn(directory)) !== undefined;
+  if (!hasFiles && !context.env['COMPOSE_FILE']) return nameWithoutFiles(context, directory);
+  const flags = { file, ...(file.length > 0 ? { projectDirectory: directory } : {}) };
   const { input, typedFiles } = findProject(context, {
     ...flags,
     ...(await linkedName(context, flags, 'up')),
   });
-  if (input.files.length === 0) {
-    if (input.projectName?.name) return input.projectName.name;
-    throw usage(`the directory ${input.workingDir} gives no name to an application`, 'add -p NAME');
-  }
   const reader = newReader(typedFiles);
   const names = runLoader(reader, ({ provided, links }) =>
     loadProjectName({ ...input, provided, links }),
@@ -29,4 +38,10 @@ export async function nameOfDirectory(context: CliContext, file: readonly string
   return names.kind === 'failed'
     ? refuse(context, invalidProject(names.diagnostics, reader))
     : names.projectName;
+}
+
+function nameWithoutFiles(context: CliContext, projectDirectory: string): string {
+  const name = findProject(context, { projectDirectory }).input.projectName?.name;
+  if (name) return name;
+  throw usage(`the directory ${projectDirectory} gives no name to an application`, 'add -p NAME');
 }

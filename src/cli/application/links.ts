@@ -27,10 +27,14 @@ export function findLink({ env, cwd }: Place): Link | null {
       const [server, application] = [textIn(stored, 'server'), textIn(stored, 'application')];
       return { directory, server: server || null, application: application || null };
     }
-    const names = namesIn(directory);
-    if (names.has('.git') || chooseFiles(directory, names) !== undefined) break;
+    if (isTopOfCheckout(directory)) break;
   }
   return null;
+}
+
+export function isTopOfCheckout(directory: string): boolean {
+  const names = namesIn(directory);
+  return names.has('.git') || chooseFiles(directory, names) !== undefined;
 }
 
 export function storeLink(env: Place['env'], link: Link): void {
@@ -44,7 +48,7 @@ export function removeLink(env: Place['env'], { directory }: Link): void {
 }
 
 /** Sends the command's later calls to the server of the checkout, if it has one. Errors: CLI_CONTEXT. */
-export function followLink(context: Place): void {
+export function followLink(context: CliContext): void {
   const link = isMachineGiven(context.env) ? null : findLink(context);
   if (link?.server == null) return;
   const isAddress = link.server.includes('://');
@@ -54,6 +58,9 @@ export function followLink(context: Place): void {
       message: `${link.directory} is linked to the context "${link.server}", which does not exist`,
       hint: 'flotilla context link CONTEXT, or flotilla context unlink',
     });
+  const option = `${isAddress ? '--host' : '--context'} ${link.server}`;
+  if (link.server !== defaultContext)
+    context.linkNote = `note: Docker's commands, such as compose and volume rm, only reach this server with ${option}\n`;
   // NOTE: this is the environment of the process, which `--context` changes in the same way.
   Object.assign(context.env, { [isAddress ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server });
 }

@@ -43,6 +43,12 @@ async function runStop(
   const timeout = options['timeout'] ?? options['time'];
   const graceMs = secondsFlag('--timeout', timeout);
   const signal = text(options['signal']);
+  // In a script, the names may be an empty list of containers.
+  if (names.length === 0 && options['projectName'] === undefined && !context.err.isTty)
+    throw usage(
+      "missing required argument 'container'",
+      'name a container or a service, or a whole application with -p',
+    );
   const projectName = name === 'stop' ? null : await applicationOfServices(context, names, options);
   if (projectName !== null) {
     if (signal !== null)

@@ -54,5 +54,7 @@ export async function printStatus(
       ? `${JSON.stringify({ ...status, history })}\n`
       : `${past}${statusText(status, context.nowMs())}`,
   );
+  if (status.problems.length > 0 && context.linkNote !== undefined)
+    await context.err.write(context.linkNote);
   if (!status.problems.every(awaitsDeployment)) throw new ExitWith(1);
 }

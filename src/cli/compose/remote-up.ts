@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { listGitSources } from '../../api/git.ts';
 import type { DeployEvent } from '../../deploy/events.ts';
-import type { Project } from '../../model/project.ts';
+import { summaryOf } from '../../deploy/summary.ts';
 import { overridePath } from '../../model/revisions/override.ts';
 import type { CliContext } from '../context.ts';
 import { note } from '../remote/announce.ts';
@@ -19,21 +19,11 @@ export async function introduce(
   const names = files.map((one) =>
     one === overridePath ? "the server's override file" : relative(context.cwd, one),
   );
-  note(context, `Files: ${names.join(', ')}`);
-  const ports = publishedPorts(project);
-  if (ports.length > 0) note(context, `Published ports: ${ports.join(', ')}`);
+  for (const line of summaryOf(project, names)) note(context, line);
   if (!mayAsk || !mayBeForgotten(context)) return;
   if ((await client.call(listGitSources, {})).some((one) => one.project === project.name))
     await confirmMachine(
       context,
       `A repository deploys ${project.name}. Replace its version with these files`,
     );
-}
-
-function publishedPorts({ services }: Project): string[] {
-  return Object.entries(services).flatMap(([name, { ports = [] }]) =>
-    ports.map(
-      (one) => `${[one.host_ip, one.published, one.target].filter(Boolean).join(':')} (${name})`,
-    ),
-  );
 }

@@ -11,7 +11,7 @@ const serverCommand = 'flotilla system serve-stdio';
 
 /**
  * Sends all requests of a command through one ssh connection. The first one opens it, and so does the first one after
- * it was lost. Errors: CLI_REMOTE.
+ * it was lost or refused. Errors: CLI_REMOTE.
  */
 export function sshTransport(target: SshTarget, env: Env): HttpTransport {
   let opened: Promise<HttpTransport> | undefined;
@@ -23,6 +23,7 @@ async function open(target: SshTarget, env: Env, onLost: () => void): Promise<Ht
   const dial = await shareStream(stream);
   if (dial === null) {
     stream.destroy();
+    onLost();
     throw notReached(target, await ended);
   }
   stream.once('close', onLost);

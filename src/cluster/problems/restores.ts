@@ -28,7 +28,7 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
       projectName: name,
       sinceMs: updatedMs,
     } as const;
-    const restore = `flotilla compose -p ${name} restore`;
+    const restore = `flotilla backup restore -p ${name}`;
     if (node !== undefined)
       yield {
         ...finding,
@@ -64,7 +64,7 @@ export function* adoptions({ view, nowMs }: Facts): Iterable<Finding> {
       cause:
         `the containers of ${name} on ${hostnames.join(', ')} were newer than the store, ` +
         `so their definitions have become revision ${newest.number}`,
-      fix: `check the changes with \`flotilla compose -p ${name} history\`, and deploy ${name} again from its files`,
+      fix: `check the changes with \`flotilla app history -p ${name}\`, and deploy ${name} again from its files`,
     };
   }
 }

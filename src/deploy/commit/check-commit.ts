@@ -67,14 +67,3 @@ function withOwnHint(reason: Diagnostic): Diagnostic {
   if (reason.fact?.kind !== 'permit-missing') return reason;
   return { ...reason, hint: `${reason.fact.advice}give the permit ${reason.fact.permit}` };
 }
-
-/** What a run deploys and opens to the network, as lines of its log. */
-export function summaryOf(project: Project, files: readonly string[]): string[] {
-  const ports = Object.entries(project.services).flatMap(([name, { ports = [] }]) =>
-    ports.map(
-      ({ host_ip: address = '0.0.0.0', published = 'any', target, protocol = 'tcp' }) =>
-        `${address}:${published} -> ${name}:${target}/${protocol}`,
-    ),
-  );
-  return [`Files: ${files.join(', ')}`, `Published ports: ${ports.join(', ') || 'none'}`];
-}

@@ -19,7 +19,8 @@ import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { namesIn } from '../../os/compose-host.ts';
 import { overrideNames } from '../../spec/discover.ts';
-import { checkCommit, summaryOf } from './check-commit.ts';
+import { checkCommit } from './check-commit.ts';
+import { summaryOf } from '../summary.ts';
 
 /**
  * Builds, tests and deploys a checkout. Until the test has passed, the application, its data and the names of its

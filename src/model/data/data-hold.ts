@@ -128,9 +128,7 @@ export function setAsideText({
       `volume ${what} is anonymous, so the next \`up\` starts without its files. They are kept. ` +
       keptAdvice(name)
     );
-  return (
-    `volume ${what} had backups or a standby copy, so its files are kept for a week. ` + keptAdvice(name)
-  );
+  return `volume ${what} is removed, but its files are kept for a week. ` + keptAdvice(name);
 }
 
 /** To scripts and to Docker's clients, a removed volume is gone. Only `volume ls --kept` lists its files. */

@@ -6,14 +6,14 @@ import type { FixAction } from './fix.ts';
 // that the web UI can make that call.
 
 export const restartService = (project: string, service: string): FixAction => ({
-  command: `flotilla compose -p ${project} restart ${service}`,
+  command: `flotilla restart -p ${project} ${service}`,
   label: `Restart ${service}`,
   operation: 'restartProject',
   input: { project, body: { services: [service] } },
 });
 
 export const startService = (project: string, service: string): FixAction => ({
-  command: `flotilla compose -p ${project} start ${service}`,
+  command: `flotilla app start -p ${project} ${service}`,
   label: `Start ${service}`,
   operation: 'startProject',
   input: { project, body: { services: [service] } },
@@ -140,7 +140,7 @@ export const restoreVolume = (name: string, snapshot: string): FixAction => ({
 });
 
 export const restoreApplication = (project: string, snapshot: string): FixAction => ({
-  command: `flotilla compose -p ${project} restore --snapshot ${snapshot}`,
+  command: `flotilla backup restore -p ${project} --snapshot ${snapshot}`,
   label: `Restore ${project}`,
   loss:
     'This replaces the data and the services of the application. The present data is kept in other volumes. ' +
@@ -150,7 +150,7 @@ export const restoreApplication = (project: string, snapshot: string): FixAction
 });
 
 export const giveUpRestore = (project: string): FixAction => ({
-  command: `flotilla compose -p ${project} restore --give-up`,
+  command: `flotilla backup restore -p ${project} --give-up`,
   label: 'Give up the restore',
   loss: 'The data stays as it is, although only a part of it may have been restored.',
   operation: 'restoreProject',

@@ -1,12 +1,13 @@
 import { type Document, isCollection, isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../../model/revisions/override.ts';
+import { databaseFamilyOf } from '../../model/data/database-files.ts';
 
 /** The databases that `database add` has put into the text of a compose file. */
 export function databasesIn(text: string): DatabaseKind[] {
   const document = parseDocument(text);
   return databaseKinds.filter((kind) => {
     const image = document.getIn(['services', databaseNames[kind].service, 'image']);
-    return typeof image === 'string' && image.includes(kind);
+    return typeof image === 'string' && databaseFamilyOf(image) === databaseFamilyOf(kind);
   });
 }
 

@@ -104,7 +104,7 @@ test('the everyday commands need no name', async () => {
   expect(await visit()).toBe('second');
   await user('flotilla rollback; flotilla restart web');
   expect(await visit()).toBe('first');
-  expect(await user('flotilla exec web printenv A')).toBe('1');
+  expect(await user('flotilla exec web env')).toMatch(/^A=1$/m);
   expect(await user('flotilla logs')).toMatch(/web-1 +\| serving/);
   expect(await user('flotilla logs -n1 shop-web-1')).toBe('serving');
   expect(await user('flotilla app history')).toMatch(
@@ -131,7 +131,7 @@ test('a server offers its client package, and a context has its own token', asyn
 test('a remote `up` names its machine, files and ports, and only a terminal is asked before `down -v`', async () => {
   await user('flotilla context use node1');
   expect((await attempt('cd ../blog; flotilla compose up -d')).stderr).toContain(
-    'blog on node1\nFiles: compose.yaml, compose.override.yaml, .env\nPublished ports: 8055:80 (web)\n',
+    'blog on node1\nFiles: compose.yaml, compose.override.yaml, .env\nPublished ports: 0.0.0.0:8055 -> web:80/tcp\n',
   );
   const asked = await attempt('cd ../blog; echo n | script -qec "flotilla compose down -v" /dev/null');
   expect([asked.code, asked.stdout]).toEqual([
@@ -150,13 +150,14 @@ test('`app rm` leaves only the data, with which the application can return', asy
   ]);
   await user('flotilla app rm --force; flotilla app rm --force blog; flotilla app rm -f shopp');
   expect(await user('flotilla app rm --dry-run')).toMatch(
-    /^Kept for a week:\n {2}generated passwords: DB_PASSWORD\n/,
+    /^Kept for a week:\n {2}variables: .*DB_PASSWORD.*\n/,
   );
   const kept = await ok(server, 'flotilla volume ls --kept');
   for (const one of ['blog_pages.removed', '/cache', 'projects/blog']) expect(kept).toContain(one);
-  await ok(server, `flotilla volume put-back ${/shop_db-data\S+/.exec(kept)[0]}`);
+  await user(`flotilla volume put-back ${/shop_db-data\S+/.exec(kept)[0]}`);
   await user('flotilla deploy --with postgres');
-  const query = 'psql "$(flotilla exec shop-web-1 printenv DATABASE_URL)" -Atc "select * from orders"';
+  const query =
+    'psql "$(flotilla exec shop-web-1 env | sed -n s/^DATABASE_URL=//p)" -Atc "select * from orders"';
   expect(await user(`flotilla exec db ${query}`)).toBe('7');
 });
 
@@ -165,6 +166,9 @@ test('`database rm` names the command that removes a database of --with, whose v
   await user(/flotilla deploy .*/.exec(stderr)[0]);
   expect(await ok(server, 'flotilla compose -p shop ps --services')).toBe('web');
   expect(await ok(server, 'flotilla volume ls -q')).toContain('shop_db-data');
+  expect((await attempt('flotilla database add mariadb')).stderr).toMatch(
+    /files of postgres[^]*--context node1/,
+  );
 });
 
 test('a script with Windows line endings is named as the cause', async () => {
@@ -184,6 +188,8 @@ test('a script with Windows line endings is named as the cause', async () => {
 test('the daemon refuses a mount whose source is not absolute', async () => {
   const web = {
     image: 'busybox',
+    command: null,
+    entrypoint: null,
     volumes: [{ type: 'bind', source: 'C:\\site/conf', target: '/conf' }],
   };
   writeFileSync(

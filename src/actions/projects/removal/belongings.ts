@@ -11,7 +11,7 @@ import { routesOf } from '../../../model/ingress/routes.ts';
 import type { Collection } from '../../../model/record.ts';
 import { removalRecords } from '../../../model/removed-applications.ts';
 import { overrideRecords } from '../../../model/revisions/override.ts';
-import { variableSets } from '../../../model/revisions/variables.ts';
+import { variableRecords, type VariableSet } from '../../../model/revisions/variables.ts';
 import { backupRecords } from '../../../model/schedules/schedules.ts';
 import { permitRecords } from '../../confine/holdings.ts';
 import type { ManagerContext } from '../../context.ts';
@@ -20,6 +20,8 @@ import { dirOf } from '../../own-dirs/left-dirs.ts';
 import { variablesOf } from '../../revisions/variables.ts';
 import { imagesToRemove } from '../project-images.ts';
 import { checkProjectName } from '../project-name.ts';
+import { sha256Hex } from '../../../base/sha256.ts';
+import type { RecordTable } from '../../../manager/records.ts';
 
 /** The settings that are stored under the name of an application. */
 export const settingRecords: Readonly<Record<string, Collection<unknown>>> = {
@@ -36,12 +38,7 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
   const { queries } = context;
   const services = queries.services(project);
   const volumes = volumesOf(queries, project);
-  const variables = variableSets.flatMap((set) =>
-    Object.entries(variablesOf(queries, { project, set })),
-  );
-  const generated = Object.entries(variablesOf(queries, { project })).flatMap(([name, one]) =>
-    one.isGenerated === true ? name : [],
-  );
+  const namesIn = (set: VariableSet): string[] => Object.keys(variablesOf(queries, { project, set }));
   const built = { projectName: project, which: 'local', named: [], services: null } as const;
   const dir = dirOf(context, project);
   const all = [
@@ -49,7 +46,7 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
       services: services.map((one) => one.run?.of ?? one.name),
       domains: services.flatMap((one) => routesOf(one.spec)).map((one) => one.host),
       'previews, with their data': previewsOf(queries, project).map((one) => one.branch),
-      variables: variables.flatMap(([name]) => (generated.includes(name) ? [] : name)),
+      'variables of tests and previews': [...namesIn('tests'), ...namesIn('previews')],
       settings: Object.entries(settingRecords).flatMap(([name, of]) =>
         queries.record(of, project) === null ? [] : name,
       ),
@@ -57,7 +54,9 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
       images: imagesToRemove(await context.engine.images.list(), built),
       revisions: queries
         .all('revision')
-        .flatMap((one) => (one.projectName === project ? String(one.number) : [])),
+        .flatMap((one) => (one.projectName === project ? one.number : []))
+        .toSorted((a, b) => b - a)
+        .map(String),
       runs: (queries.record(runRecords, project)?.value ?? []).map((one) => String(one.number)),
     }),
     ...listed(true, {
@@ -66,7 +65,7 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
         .all('node')
         .flatMap(({ data = [] }) => data.flatMap(({ source }) => (isWithin(dir, source) ? source : []))),
       'former data': copiesOf(queries, project),
-      'generated passwords': generated,
+      variables: namesIn('production'),
     }),
   ];
   const removal = queries.record(removalRecords, project)?.value;
@@ -117,4 +116,10 @@ export function schedulesOf(queries: Queries, project: string, volumes: readonly
         : source.kind === 'application' && source.name === project;
     return isOwn ? key : [];
   });
+}
+
+/** Changes when someone sets or removes a variable of production. */
+export function variablesDigestOf(table: RecordTable, project: string): string {
+  const all = Object.entries(table.get(variableRecords, `${project}/production`) ?? {});
+  return sha256Hex(JSON.stringify(all.map(([name, { value }]) => `${name}=${value}`).toSorted()));
 }

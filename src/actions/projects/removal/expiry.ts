@@ -5,8 +5,8 @@ import { hasRecordOf } from '../../../model/record.ts';
 import { removalRecords } from '../../../model/removed-applications.ts';
 import type { ManagerContext } from '../../context.ts';
 import { deleteOwnDir, hasReturned, leftDirRecords } from '../../own-dirs/left-dirs.ts';
-import { retainVariables } from '../../revisions/variables.ts';
-import { volumesOf } from './belongings.ts';
+import { removeVariables } from '../../revisions/variables.ts';
+import { variablesDigestOf, volumesOf } from './belongings.ts';
 
 /**
  * Deletes what `app rm` has kept, after a week. The removed volumes expire by themselves. An application that has a
@@ -35,12 +35,18 @@ export function expiredApplications(context: ManagerContext): Controller {
             },
       ),
     run: async ({ key: project }, signal) => {
-      const { untilMs = Infinity, copies = [] } = queries.record(removalRecords, project)?.value ?? {};
+      const {
+        untilMs = Infinity,
+        copies = [],
+        variables,
+      } = queries.record(removalRecords, project)?.value ?? {};
       const isOver = (): boolean => !isBack(project) && clock.nowMs() >= untilMs;
       if (isOver()) await deleteData(context, { project, copies }, signal);
       await records.edit((table) => {
         if (table.get(removalRecords, project)?.untilMs !== untilMs) return;
-        if (isOver()) retainVariables(table, project, (one) => one.isGenerated !== true);
+        // Whoever has changed the variables since is preparing a new deployment.
+        if (isOver() && variables === variablesDigestOf(table, project))
+          removeVariables(table, project, ['production']);
         table.remove(removalRecords, project);
       });
     },

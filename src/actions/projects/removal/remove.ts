@@ -13,8 +13,15 @@ import { removalRecords } from '../../../model/removed-applications.ts';
 import type { ManagerContext } from '../../context.ts';
 import { removeOldImages } from '../../git/old-images.ts';
 import { forgetRuns, sourceRecords } from '../../git/records.ts';
-import { retainVariables } from '../../revisions/variables.ts';
-import { belongingsOf, copiesOf, schedulesOf, settingRecords, volumesOf } from './belongings.ts';
+import { keepVariables, removeVariables } from '../../revisions/variables.ts';
+import {
+  belongingsOf,
+  copiesOf,
+  schedulesOf,
+  settingRecords,
+  variablesDigestOf,
+  volumesOf,
+} from './belongings.ts';
 
 /** Removes an application with all that it has left. Its settings go last, so a removal that fails loses none. */
 export async function* removeWhole(
@@ -45,12 +52,17 @@ export async function* removeWhole(
     await (await context.schedules.backups()).remove(name);
   await removeOldImages({ ...context, manager: context }, project);
   await records.edit((table) => {
+    // The kept data only opens with production's passwords and keys.
+    keepVariables(table, project);
     forgetRuns(table, project);
     for (const one of [...Object.values(settingRecords), lostDataRecords]) table.remove(one, project);
     table.remove(silenceRecords, silenceKey({ type: 'application', name: project }));
-    // A database that is put back only accepts its former password.
-    retainVariables(table, project, (one, set) => set === 'production' && one.isGenerated === true);
-    table.put(removalRecords, project, { copies, untilMs: clock.nowMs() + keptMs });
+    removeVariables(table, project, ['tests', 'previews']);
+    table.put(removalRecords, project, {
+      copies,
+      untilMs: clock.nowMs() + keptMs,
+      variables: variablesDigestOf(table, project),
+    });
   });
   yield { kind: 'done' };
 }

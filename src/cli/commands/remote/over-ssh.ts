@@ -15,7 +15,6 @@ import { text, textList, usage } from '../../compose/options.ts';
 import type { ApiClient, CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { collectText } from '../../filters.ts';
-import { remoteOf } from '../../remote/contexts.ts';
 
 const sshFlag = [
   '-o, --ssh-option <option>',
@@ -65,17 +64,7 @@ async function runAdd(
   const path = given?.path ?? '';
   const role = options['role'] === 'manager' ? 'manager' : 'worker';
   const client = await context.daemon();
-  const { token, address } = await client
-    .call(createJoinToken, { body: { role } })
-    .catch((error: unknown) => {
-      // `swarm` does not follow the link of a checkout.
-      const name = context.env['DOCKER_CONTEXT'];
-      if (!isAppError(error, 'DAEMON_NOT_IN_CLUSTER') || client.machine === undefined) throw error;
-      const hint = name
-        ? `flotilla --context ${name} swarm init`
-        : `flotilla --host ${remoteOf(context.env)?.address} swarm init`;
-      throw new AppError({ ...error.toJSON(), hint });
-    });
+  const { token, address } = await client.call(createJoinToken, { body: { role } });
   const isDone = await runPackaging(['over-ssh.sh', destination, path, ...sshArguments(options)], {
     ...context.env,
     NODE_ID: undefined,
