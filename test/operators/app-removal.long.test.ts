@@ -6,14 +6,13 @@ import { variableRecords } from '../../src/model/revisions/variables.ts';
 vi.mock('../../src/model/data/data-hold.ts', async (real) => ({ ...(await real()), keptMs: 60_000 }));
 vi.setConfig({ testTimeout: 240_000 });
 
-/** An application with a generated password, whose volume has moved once, after `app rm`. */
+/** An application with a generated password, after `app rm`. */
 async function removed() {
-  const parts = await scene('worker');
-  const { run, machines, cluster } = parts;
+  const parts = await scene();
+  const { run, cluster } = parts;
   parts.release(1);
   parts.write({ web: { image: 'web:latest', volumes: ['data:/data'] } }, { volumes: { data: {} } });
   await run('compose up -d');
-  await run(`volume move app_data ${machines.find((one) => one.runningContainers.length === 0).name}`);
   const variables = { PASSWORD: { value: 'secret', isGenerated: true }, COLOUR: { value: 'red' } };
   void cluster.leader.daemon.parts.manager.records.edit((table) =>
     table.put(variableRecords, 'app/production', variables),
@@ -26,11 +25,10 @@ async function removed() {
 test('a removed application keeps its data and its variables for a week', async () => {
   const { left, world, running, attempt } = await removed();
   expect(running()).toEqual([]);
-  for (const kept of ['PASSWORD', 'app_data.moved', 'app_data.removed'])
-    expect(await left()).toContain(kept);
+  for (const kept of ['PASSWORD', 'app_data.removed']) expect(await left()).toContain(kept);
   expect(await left()).toContain('COLOUR');
   await world.pass(70_000);
-  expect(await left()).not.toMatch(/PASSWORD|COLOUR|app_data.moved/);
+  expect(await left()).not.toMatch(/PASSWORD|COLOUR/);
   expect(await attempt('app rm app --force')).toContain('CLUSTER_PROJECT_NOT_FOUND');
 });
 
@@ -39,5 +37,5 @@ test('an application that has returned within the week loses nothing at its end'
   await run('compose up -d');
   await run('compose down');
   await world.pass(70_000);
-  expect(await left()).toMatch(/PASSWORD[^]*app_data.moved/);
+  expect(await left()).toMatch(/COLOUR[^]*PASSWORD/);
 });

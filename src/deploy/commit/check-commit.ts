@@ -2,7 +2,6 @@ import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
-import type { Project } from '../../model/project.ts';
 import type { Access } from '../access.ts';
 import { buildServices, noBuildFlags } from '../build/build-services.ts';
 import { deployLoaded } from '../deploy.ts';
