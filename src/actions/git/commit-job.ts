@@ -1,6 +1,7 @@
 import type { GitSettings } from '../../api/git.ts';
 import type { BuildLimits, CommitJob } from '../../model/git.ts';
 import { AppError } from '../../base/app-error.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 import { chooseBuildNode } from '../../manager/build-nodes.ts';
 import { generatedFileOf } from '../../model/generated-keys.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
@@ -63,7 +64,9 @@ export function commitJobOf(
     override: overrideOf(queries, project),
     options: storedAppOptions(queries, project),
     parentFile:
-      parent === null ? undefined : generatedFileOf(queries.storedRevision(parent, null)?.source),
+      parent === null
+        ? undefined
+        : generatedFileOf(storedRevision(queries.view(), parent, null)?.source),
     testVariables: variablesOf(queries, { project, set: 'tests' }),
   };
 }
