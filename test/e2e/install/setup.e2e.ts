@@ -148,17 +148,23 @@ test('`app rm` leaves only the data, with which the application can return', asy
     3,
     expect.stringContaining('domains: shop.localhost'),
   ]);
-  await user('flotilla app rm --force; flotilla app rm --force blog; flotilla app rm -f shopp');
+  await user('flotilla app rm --force');
   expect(await user('flotilla app rm --dry-run')).toMatch(
     /^Kept for a week:\n {2}variables: .*DB_PASSWORD.*\n/,
   );
   const kept = await ok(server, 'flotilla volume ls --kept');
-  for (const one of ['blog_pages.removed', '/cache', 'projects/blog']) expect(kept).toContain(one);
   await user(`flotilla volume put-back ${/shop_db-data\S+/.exec(kept)[0]}`);
   await user('flotilla deploy --with postgres');
   const query =
     'psql "$(flotilla exec shop-web-1 env | sed -n s/^DATABASE_URL=//p)" -Atc "select * from orders"';
   expect(await user(`flotilla exec db ${query}`)).toBe('7');
+});
+
+test('a removal also keeps anonymous volumes and paths, and takes an application that only has variables', async () => {
+  await user('flotilla app rm --force blog; flotilla app rm -f shopp');
+  const kept = await ok(server, 'flotilla volume ls --kept');
+  for (const one of [/blog_pages\.removed/, /\w{64}\.removed/, /projects\/blog/])
+    expect(kept).toMatch(one);
 });
 
 test('`database rm` names the command that removes a database of --with, whose volume stays', async () => {
