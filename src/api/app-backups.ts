@@ -173,7 +173,13 @@ const keptPath = named(
   'KeptPath',
   'The files that a restore has replaced in `path`. `name`: where they are. `sizeBytes`: null if their node has not ' +
     'answered.',
-  object({ name: text, path: text, node: text, sizeBytes: nullable(number) }),
+  object({
+    name: text,
+    path: text,
+    node: text,
+    sizeBytes: nullable(number),
+    keptUntilMs: optional(number),
+  }),
 );
 
 /** Lists show kept paths among the kept volumes. */

@@ -9,11 +9,13 @@ import {
   takeBackupStep,
 } from '../../api/app-backups.ts';
 import { type Action, action, managerAction } from '../action.ts';
-import { deleteOwnDir, listLeftDirs, ownerOfLeftDir } from '../own-dirs/left-dirs.ts';
+import { deleteOwnDir, leftDirRecords, listLeftDirs, ownerOfLeftDir } from '../own-dirs/left-dirs.ts';
 import { unattended } from '../data-steps/command.ts';
 import { conduct } from '../data-steps/conduct.ts';
 import { withStorage } from '../data-steps/named-storage.ts';
 import { checkProjectName } from '../projects/project-name.ts';
+import { removalRecords } from '../../model/removed-applications.ts';
+import type { Context } from '../context.ts';
 
 /** Backups of whole applications, and of the store in a repository. Their code is loaded by the first one. */
 export const appBackupActions: readonly Action[] = [
@@ -51,12 +53,19 @@ export const appBackupActions: readonly Action[] = [
     ),
   ),
   managerAction(listClusterVolumes, async (context, _, caller) =>
-    (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),
+    withExpiry(
+      context,
+      await (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),
+    ),
   ),
-  managerAction(listKeptPaths, async (context, _, { signal }) => [
-    ...(await (await import('./kept-paths.ts')).listKept({ context, signal, report: () => undefined })),
-    ...(await listLeftDirs(context, signal)),
-  ]),
+  managerAction(listKeptPaths, async (context, _, { signal }) =>
+    withExpiry(context, [
+      ...(await (
+        await import('./kept-paths.ts')
+      ).listKept({ context, signal, report: () => undefined })),
+      ...(await listLeftDirs(context, signal)),
+    ]),
+  ),
   managerAction(removeKeptPath, async (context, { body }, { signal }) => {
     const owner = ownerOfLeftDir(context, body.name);
     if (owner !== null) await deleteOwnDir(context, owner, signal);
@@ -68,3 +77,18 @@ export const appBackupActions: readonly Action[] = [
     (await import('./on-node.ts')).serveStep(context, body),
   ),
 ];
+
+/** Adds the time at which the kept data of a removed application is deleted. */
+function withExpiry<Kept extends { readonly name: string }>(
+  { queries }: Context,
+  all: readonly Kept[],
+): Kept[] {
+  const removals = queries.records(removalRecords);
+  return all.map((one) => {
+    const keptUntilMs = removals.find(
+      ({ key, value }) =>
+        value.copies.includes(one.name) || queries.record(leftDirRecords, key)?.value.dir === one.name,
+    )?.value.untilMs;
+    return keptUntilMs === undefined ? one : { ...one, keptUntilMs };
+  });
+}

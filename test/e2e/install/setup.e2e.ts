@@ -163,7 +163,7 @@ test('`app rm` leaves only the data, with which the application can return', asy
 test('a removal also keeps anonymous volumes and paths, and takes an application that only has variables', async () => {
   await user('flotilla app rm --force blog; flotilla app rm -f shopp');
   const kept = await ok(server, 'flotilla volume ls --kept');
-  for (const one of [/blog_pages\.removed/, /\w{64}\.removed/, /projects\/blog/])
+  for (const one of [/blog_pages\.removed/, /\w{64}\.removed/, /projects\/blog .* in \d days/])
     expect(kept).toMatch(one);
 });
 
