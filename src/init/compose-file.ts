@@ -20,6 +20,8 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
   const shared = (name: string): string =>
     lines(
       sharedKeys(recipe, options),
+      // What a migration writes in its own container has no visitor's data, and must not be offered for a volume.
+      !isFormer && `${keepDataKey}: ${name !== 'migrate'}`,
       recipe.startsByEntrypoint === true &&
         (name !== 'web' || startCommand !== undefined) &&
         'entrypoint: []',
@@ -107,7 +109,6 @@ function sharedKeys(recipe: Recipe, { dir = '.', isFormer, port: given }: Recipe
     readsVariables && `env_file: [${files.map((one) => `{path: ${one}, required: false}`).join(', ')}]`,
     variables !== '' && `environment:\n${variables}`,
     recipe.needsInit && 'init: true',
-    isFormer !== true && `${keepDataKey}: true`,
   );
 }
 

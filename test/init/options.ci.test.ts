@@ -68,6 +68,7 @@ test('a release and a worker get the tools, and the database of the override fil
     'db',
     'db,migrate',
   ]);
+  expect([web, migrate, mailer].map((one) => one['x-keep-data'])).toEqual([true, false, true]);
   expect(web.deploy.restart_policy.condition).toBe('any');
 });
 

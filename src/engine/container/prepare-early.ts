@@ -1,4 +1,4 @@
-import { containerKeepsData } from '../../model/generated-keys.ts';
+import { containerKeepsData, keepDataLabel } from '../../model/generated-keys.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { closeRootfs, ensureTarget, openEntryInside, openRootfs, type Rootfs } from '../../os/rootfs.ts';
 import { setOwnerAndMode } from '../../os/sync-files.ts';
@@ -50,7 +50,7 @@ export async function prepareEarly(context: EngineContext, container: ManagedCon
   for (const mount of mounts) if (mount.kind === 'image') await mountImage(context, container, mount);
   const root = openRootfs(await context.rootfs.mount(container.id, rootfsOf(container)));
   try {
-    if (containerKeepsData(container.spec.labels)) {
+    if (keepDataLabel in container.spec.labels || containerKeepsData(container.spec.labels)) {
       const user = await userOfContainer(context, container);
       for (const one of mounts)
         if (one.kind === 'volume' && !one.subpath) addOwnDir(root, normalizePath(one.target), user);
