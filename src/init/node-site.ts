@@ -1,3 +1,4 @@
+import { isWorkspaceTop } from './node-packages.ts';
 import type { NodeProject } from './node-project.ts';
 
 /** Where the script `build` puts a site. null: that is unknown, or the result needs a server. */
@@ -24,6 +25,9 @@ export function siteOf(
     return { dir: config.includes(':application"') ? `${dir}/browser` : dir, isSinglePage: true };
   }
   if (!['vite', '@vue/cli-service', 'parcel', 'webpack-dev-server'].some(has)) return null;
+  // The top of a workspace has the tools of its members.
+  if (isWorkspaceTop(folder) && !folder.names('.').some((one) => one === 'index.html' || one === 'src'))
+    return null;
   // Without a page, Vite builds a library, or the parts of a framework that needs its server.
   if (has('vite') && folder.text('index.html') === null && !/\broot\b/.test(configOf(project, 'vite')))
     return null;

@@ -168,6 +168,13 @@ test.for([
   [{ 'package.json': '{' }, 'not valid JSON'],
   [node({ scripts: { build: 'tsc' } }, { 'index.html': '' }), '--start-command'],
   [flask, 'requirements.txt'],
+  [
+    node(
+      { workspaces: ['a'], scripts: { build: 'tsc' }, devDependencies: { parcel: '2' } },
+      { 'a/package.json': {} },
+    ),
+    '--dir a',
+  ],
   [{ 'index.html': '', 'inc/db.php': '' }, 'inc/db.php'],
   [{ 'index.html': '', 'main.js': "require('express')" }, 'main.js'],
   [{ 'docs/index.html': '', 'svc/Dockerfile': '' }, '--dir svc'],
