@@ -71,11 +71,12 @@ function isUpdating(service: ServiceObject): boolean {
   return update !== null && update.endedMs === null;
 }
 
-/** Whether a deployment waits for the task's service to become healthy. */
+/** Whether a deployment waits for the task's service to become healthy, or has it on trial. */
 function isBeingJudged(view: View, { projectName, serviceName }: TaskObject): boolean {
   const release = get(view, 'project', projectName)?.release;
   return (
-    (release?.state === 'open' && release.services.includes(serviceName)) ||
+    ((release?.state === 'open' || release?.trial !== undefined) &&
+      release.services.includes(serviceName)) ||
     revisionsOfProject(view, projectName).some(
       ({ deployment }) =>
         deployment?.awaited?.goal === 'healthy' && deployment.awaited.services.includes(serviceName),

@@ -1,4 +1,4 @@
-import type { ServiceObject } from '../../model/objects.ts';
+import type { RevisionObject, ServiceObject } from '../../model/objects.ts';
 import type { ProblemKind } from '../../model/problems/kinds.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
@@ -15,6 +15,9 @@ import { allOf, get, servicesOfProject, tasksOfService, type View } from '../sta
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { isReliable, stateOf } from '../view/remote-tasks.ts';
 import { beginningOf } from '../../model/revisions/trial.ts';
+import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { isRouted } from '../../model/ingress/routes.ts';
+import { keepsProgramSince } from '../decide/releases/same-program.ts';
 
 /** How long an application gets to recover from a disturbance. What fails until then is no evidence. */
 export const recoveryMs = 30_000;
@@ -45,14 +48,17 @@ export function disturbedMsOf(
     isDisturbed ? nowMs : (trial.disturbedMs ?? 0),
     ...outagesOf(view, projectName, false).map(({ beganMs, endedMs }) => endedMs ?? beganMs),
     ...problems.flatMap((one) => (one.kind === 'network-mtu' ? one.sinceMs : [])),
-    // A database may have been restarted between two looks.
-    ...supporting.flatMap((one) => containersOf(view, one)).map((one) => one.status.startedMs ?? 0),
+    // A database may have been restarted between two looks. The release itself may have started it before.
+    ...supporting
+      .flatMap((one) => containersOf(view, one))
+      .map((one) => one.status.startedMs ?? 0)
+      .filter((ms) => ms > beginningOf(trial)),
   );
   return lastMs > release.startedMs ? Math.min(lastMs, nowMs) : undefined;
 }
 
 /**
- * The unchanged services that the changed ones may need. Code can name a host that no compose file shows, so all count,
+ * The databases and unchanged services that the changed ones may need. Code can name a host that no compose file shows, so all count,
  * except those that need a changed one themselves, or were broken before. So do those of other applications that are named.
  */
 export function supportingServices(
@@ -66,7 +72,9 @@ export function supportingServices(
   const all = serversOf(view, previous.projectName).filter(
     (one) => !containersOf(view, one).some(isOver),
   );
-  const changed = all.filter((one) => changedNames.includes(one.name));
+  const changed = all.filter(
+    (one) => changedNames.includes(one.name) && !isDatabase(view, one, previous),
+  );
   const named = new Set(changed.flatMap((one) => usedServices(one.spec)));
   const dependents = new Set(changed);
   for (const needed of dependents)
@@ -84,15 +92,22 @@ export function supportingServices(
   ];
 }
 
+/** Whether a changed service only keeps the data of the others. New settings don't put such a service on trial. */
+function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
+  if (databaseFamilyOf(service.spec.image ?? '') !== null) return true;
+  return hasData(view, service) && !isRouted(service) && keepsProgramSince(view, previous, service.name);
+}
+
+function hasData(view: View, service: ServiceObject): boolean {
+  return writtenData(service.spec, containersOf(view, service)[0]?.status.image) !== null;
+}
+
 /** Whether a service may rely on something whose faults don't show here, such as a locked table or another company's API. */
 export function mayFailFromOutside(view: View, service: ServiceObject): boolean {
   return (
     usedServices(service.spec).some((host) => !/^(?:localhost|127\.0\.0\.1|0\.0\.0\.0)$/.test(host)) ||
     Object.keys(service.refs.secrets).length > 0 ||
-    serversOf(view, service.projectName).some(
-      (one) =>
-        one !== service && writtenData(one.spec, containersOf(view, one)[0]?.status.image) !== null,
-    )
+    serversOf(view, service.projectName).some((one) => one !== service && hasData(view, one))
   );
 }
 
