@@ -5,7 +5,7 @@ import { sha256Hex } from '../base/sha256.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import { copyLabels, keptName } from '../model/data/data-hold.ts';
 import { headBytes } from '../model/data/database-files.ts';
-import { type DataPlace, dataPlaces, parentOf } from '../model/data/find-own-data.ts';
+import { type DataPlace, ownDataPlaces, parentOf } from '../model/data/find-own-data.ts';
 import { type OwnData, ownDataLabels } from '../model/data/own-data.ts';
 import { containerKeepsData, volumeKeyOf } from '../model/generated-keys.ts';
 import { closeRootfs, openRootfs } from '../os/rootfs.ts';
@@ -172,7 +172,7 @@ async function placesOf(
       listed.set(dir, names);
       return names;
     };
-    return dataPlaces({
+    return ownDataPlaces({
       files: [...heads.keys()],
       headOf: (file) => heads.get(file) ?? '',
       namesInImage,

@@ -45,7 +45,7 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
       'poetry install --only main --no-root',
     );
   if (file !== undefined) return ofRequirements(folder, file);
-  if (names.includes('Pipfile'))
+  if (usesPipfile(folder))
     return {
       ...ofProject(
         'pipenv',
@@ -66,6 +66,17 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
     'COPY pyproject.toml ./',
     `python -c "${print}" >/tmp/requirements.txt \\\n    && pip install -r /tmp/requirements.txt`,
   );
+}
+
+/** Whether a Pipfile is the project's only list of packages, and not a leftover. */
+function usesPipfile(folder: Folder): boolean {
+  const names = folder.names('.');
+  const hasOther =
+    names.some((one) => ['requirements.txt', 'requirements', 'uv.lock', 'poetry.lock'].includes(one)) ||
+    /^(?:dependencies\s*=|dynamic\s*=[^\]]*dependencies|\[tool\.poetry)/m.test(
+      folder.text('pyproject.toml') ?? '',
+    );
+  return names.includes('Pipfile') && !hasOther;
 }
 
 function ofRequirements(folder: Folder, file: string): PythonPackages {
@@ -97,9 +108,7 @@ export function pythonVersionOf(folder: Folder, minorMax: number): string {
       folder.text('.python-version') ?? folder.text('runtime.txt') ?? '',
     ) ??
     /^python +(3\.\d+)/m.exec(folder.text('.tool-versions') ?? '') ??
-    (folder.text('requirements.txt') === null
-      ? /^python_version *= *"(3\.\d+)/m.exec(folder.text('Pipfile') ?? '')
-      : null);
+    (usesPipfile(folder) ? /^python_version *= *"(3\.\d+)/m.exec(folder.text('Pipfile') ?? '') : null);
   if (pinned?.[1] !== undefined) return pinned[1];
   const range =
     /^(?:requires-)?python\s*=\s*["']([^"']*)/m.exec(folder.text('pyproject.toml') ?? '')?.[1] ?? '';

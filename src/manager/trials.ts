@@ -78,7 +78,7 @@ export function trialWatcher(parts: TrialParts): Controller<Work> {
     run: async (work, signal) => {
       const { release } = work;
       if (awaitsSettings(release)) await applySettings(parts, work, signal);
-      else if (release.trial?.failedBefore === undefined) await measureBefore(parts, work);
+      else if (release.trial?.failedShares === undefined) await measureBefore(parts, work);
       else if (release.state !== 'open') await watch(parts, work, signal);
       return roundMs;
     },
@@ -97,7 +97,7 @@ async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
     const own = histories.filter((one) => ids.includes(one.routeId));
     return [service.name, failedShare(own, formerPeriod(view, work), parts.clock.nowMs())] as const;
   });
-  await note(parts, work, { failedBefore: Object.fromEntries(shares) });
+  await note(parts, work, { failedShares: Object.fromEntries(shares) });
 }
 
 /** The time in which only the former version has served. A bad one before it needs a moment to be taken back. */
@@ -149,7 +149,7 @@ async function evidenceOf(
     ...period,
     formerMs: formerPeriod(view, work),
     deployedMs: beginningOf(trial),
-    failedBefore: trial.failedBefore?.[service.name] ?? 0,
+    failedBefore: trial.failedShares?.[service.name] ?? 0,
     mayFailFromOutside: mayFailFromOutside(view, service),
   });
   const changed = changedSince(view, previous);

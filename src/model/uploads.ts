@@ -102,13 +102,18 @@ export function excessOf(files: readonly { readonly sizeBytes: number }[]): stri
 export function listingProblem(entries: readonly UploadEntry[]): string | null {
   const names = new Set(entries.map((one) => one.name));
   if (names.size < entries.length) return 'it lists a file twice';
+  const dirs = new Set<string>();
   for (const { name, kind, digest } of entries) {
     if (name.length > nameCharsMax || !name.isWellFormed() || /\0|(?:^|\/)\.{0,2}(?:\/|$)/.test(name))
       return `${JSON.stringify(name.slice(0, 200))} is not a path inside the project`;
     if (kind === 'link' && !/^[^\0]{1,1024}$/.test(digest))
       return `the link ${JSON.stringify(name)} has an invalid target`;
-    for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
-      if (names.has(name.slice(0, end))) return `${JSON.stringify(name)} lies below a file or a link`;
+    for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
+      const dir = name.slice(0, end);
+      if (dirs.has(dir)) break;
+      if (names.has(dir)) return `${JSON.stringify(name)} lies below a file or a link`;
+      if (dirs.add(dir).size > uploadFilesMax) return `it has more than ${uploadFilesMax} directories`;
+    }
   }
   return null;
 }

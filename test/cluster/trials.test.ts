@@ -68,6 +68,11 @@ test.for([
     { recoveredMs: 95_000 },
   ],
   ['it has only failed while it warmed up', [crowd('/', (second) => anew(second) && second < 85)], {}],
+  [
+    'it fails late, after one early accident',
+    [asks('a', '/', (second) => second === 60 || second > 80)],
+    {},
+  ],
   ['it has only just begun to fail', [crowd('/', always, 110)], {}],
 ] as const)('a version stays if %s', ([, visits, more]) => {
   expect(judge(visits, more)).toBeNull();
@@ -121,6 +126,7 @@ test.for([
   ['an old crash, and two just now', [container([40, 99, 100])], undefined, undefined],
   ['crashes in a disturbance', [container([40, 50, 60, 90])], 65_000, undefined],
   ['a hang since a disturbance', [hung], 75_000, undefined],
+  ['a hang beside single crashes', [hung, container([50]), container([60])], undefined, undefined],
   ['one bad container of three', [hung, container([]), container([])], undefined, undefined],
 ] as const)('the evidence of %s', ([, tasks, recoveredMs, text]) => {
   expect(evidenceOfContainers(tasks, { recoveredMs, sinceMs: 40_000, nowMs: 101_000 })?.text).toBe(text);

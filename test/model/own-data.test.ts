@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isWithin } from '../../src/base/absolute-path.ts';
-import { dataPlaces } from '../../src/model/data/find-own-data.ts';
+import { ownDataPlaces } from '../../src/model/data/find-own-data.ts';
 import { publicDatabase } from '../../src/model/data/public-database.ts';
 import { fc } from '../property.ts';
 
@@ -12,7 +12,7 @@ const image = {
   '/etc': [],
 };
 const placesOf = (files: string[], named: string[] = []) =>
-  dataPlaces({
+  ownDataPlaces({
     files,
     named,
     headOf: (file) => (file.endsWith('rows') ? 'SQLite format 3' : 'text'),
@@ -26,6 +26,10 @@ test.for([
   ['/app/photos/1/a.jpg /app/photos/2/a.jpg', 'directory /app/photos'],
   ['/data/note /data/more/rows', 'directory /data'],
   ['/etc/todo/rows /etc/todo.json', 'directory /etc/todo'],
+  ['/app/tmp/db.sqlite3', 'directory /app/tmp'],
+  ['/app/tmp/uploads/a /app/tmp/a.png', 'directory /app/tmp/uploads'],
+  ['/app/www/app.css /app/www/uploads/a.jpg', 'directory /app/www/uploads'],
+  ['/app/invoices/shipping-manifest.pdf', 'directory /app/invoices'],
   ['/app/orders.csv', 'mixed /app'],
   [
     '/tmp/a.db /app/.next/cache/a.png /app/storage/logs/a.txt /app/a.log /root/.cache/rows /app/a.pid',

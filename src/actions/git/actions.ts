@@ -15,7 +15,7 @@ import {
   uploadRecords,
 } from './records.ts';
 import { unnamed } from '../../model/access/audit.ts';
-import { pauseRecords, runRecords, runToFollow } from '../../model/git.ts';
+import { isFinished, isOfRepository, pauseRecords, runRecords, runToFollow } from '../../model/git.ts';
 import { appOptionRecords } from '../../model/app-options.ts';
 import { keepVariables } from '../revisions/variables.ts';
 import { controlActions } from './control-runs.ts';
@@ -67,17 +67,26 @@ export const gitActions: readonly Action[] = [
   ),
   managerAction(git.removeGitSource, ({ records }, { project }) =>
     records.edit((table) => {
-      const {
-        id,
-        settings: { files, profiles, skipsOverride, trialMs },
-      } = found(table.get(sourceRecords, project), project);
-      const hasUploads = table.get(uploadRecords, project) !== null;
+      const { files, profiles, skipsOverride, trialMs } = found(
+        table.get(sourceRecords, project),
+        project,
+      ).settings;
+      const uploads = table.get(uploadRecords, project);
+      const open = table
+        .get(runRecords, project)
+        ?.filter((one) => !isOfRepository(one) && !isFinished(one));
       // The variables belong to the application, also those that version 0.2.0 has stored with the repository.
       keepVariables(table, project);
       forgetRuns(table, project);
       table.remove(sourceRecords, project);
-      if (hasUploads)
-        table.put(uploadRecords, project, { id, settings: { files, profiles, skipsOverride, trialMs } });
+      if (uploads === null) return {};
+      // `flotilla deploy` goes on, with the repository's choices.
+      table.put(runRecords, project, open ?? []);
+
+      table.put(uploadRecords, project, {
+        ...uploads,
+        settings: { files, profiles, skipsOverride, trialMs },
+      });
       return {};
     }),
   ),

@@ -44,6 +44,7 @@ export async function getFiles(
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
+  await sender.storeSettings();
   if (upload.of !== 'directory')
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,

@@ -15,7 +15,7 @@ import { editAppOptions } from './app-options.ts';
 import { runRecords } from '../../model/git.ts';
 import { isRecipeName } from '../../model/backups/recipes/recipes.ts';
 import { clusterGap, warningOf } from '../../model/node-version.ts';
-import { requestRun, sourceRecords } from '../git/records.ts';
+import { requestRun } from '../git/records.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { runSourceJob } from '../projects/sources.ts';
 import { overrideOf } from './variables.ts';
@@ -82,7 +82,6 @@ export const overrideActions: readonly Action[] = [
   ),
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
-    if (body.kind === 'remove-database') refuseDatabaseOfOption(context.queries, project, body.database);
     if (body.kind === 'add-database') refuseOtherFiles(context.queries, project, body.database);
     const nodes = context.queries.all('node');
     const lack = body.kind === 'add-volume' ? clusterGap(nodes, 'ownData') : null;
@@ -95,19 +94,6 @@ export const overrideActions: readonly Action[] = [
     return toTheEnd(runSourceJob(job, new AbortController().signal));
   }),
 ];
-
-/** A database of `--with` is part of the files that a run generates, so only a run can remove it. */
-function refuseDatabaseOfOption(queries: Queries, project: string, kind: string): void {
-  const { databases = [] } = storedAppOptions(queries, project);
-  const others = databases.filter((one) => one.split(':')[0] !== kind);
-  if (others.length === databases.length) return;
-  const way = { owner: project, isUpload: queries.record(sourceRecords, project) === null };
-  const flags = ["''", ...others].map((one) => `--with ${one}`).join(' ');
-  throw badRequest(
-    `${project} has this database from the option --with ${kind}`,
-    `to remove it, and keep its volume: ${optionCommand(way, flags)}`,
-  );
-}
 
 /** PostgreSQL and MariaDB use the same name for their volume, which outlasts `database rm`. */
 function refuseOtherFiles(queries: Queries, project: string, kind: DatabaseKind): void {

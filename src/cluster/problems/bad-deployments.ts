@@ -33,7 +33,7 @@ const soonMs = 2 * 60_000;
 const returnMsMax = 2 * 60_000;
 
 /** Names the newest revision in a problem that began with it, and offers the previous one. */
-export function withRollback({ view, nowMs }: Facts, problem: ClusterProblem): ClusterProblem {
+export function withRevision({ view, nowMs }: Facts, problem: ClusterProblem): ClusterProblem {
   const { kind, projectName, serviceName, sinceMs, fix, actions = [] } = problem;
   if (!symptoms.includes(kind) || projectName === null || problem.causedBy !== undefined) return problem;
   if (followsFailedTrial(view, problem, nowMs)) {

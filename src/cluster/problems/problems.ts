@@ -3,7 +3,7 @@ import { withoutLogins } from '../../base/shown-url.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import { fixOf } from '../../model/problems/fix.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
-import { withRollback } from './bad-deployments.ts';
+import { withRevision } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
 import { failingRecords } from './dns-records.ts';
 import { withEndedCauses } from './ended-causes.ts';
@@ -118,7 +118,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   const isShown = ({ projectName = '' }: Finding): boolean => !isRehearsal(facts.view, projectName);
   const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
   const byId = new Map(withRecovery(facts, found).map(problemOf));
-  const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts, one));
+  const explained = withCauses(facts, [...byId.values()]).map((one) => withRevision(facts, one));
   return withSilences(facts, withReboots(facts, withEndedCauses(facts, explained, before))).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );

@@ -18,7 +18,7 @@ export function evidenceOfContainers(
   period: Period & { readonly sinceMs: number },
 ): Evidence | null {
   const isSound = (task: TaskObject): boolean =>
-    task.status.health !== 'unhealthy' && task.status.restarts === 0 && crashesOf(task).length === 0;
+    task.status.health !== 'unhealthy' && exitCount(task, period) < 2;
   if (2 * tasks.filter(isSound).length > tasks.length) return null;
   for (const task of tasks) {
     const text = crashText(task, period) ?? healthText(task, period);
@@ -33,13 +33,19 @@ function crashText(
 ): string | null {
   const { status, lastFailure = status } = task;
   const crashes = crashesOf(task).filter((ms) => ms > (recoveredMs ?? 0));
-  // A server that exits with 0 only shows in the number of restarts, which has no times.
-  const count = crashes.length === 0 && recoveredMs === undefined ? status.restarts : crashes.length;
+  const count = exitCount(task, { recoveredMs });
   // The first crash may be an accident of its own. Of many crashes, only the last ones are known.
   const beganMs =
     (crashes.length < failuresMany ? crashes[1] : undefined) ?? Math.max(sinceMs, recoveredMs ?? 0);
   if (count < crashesMin || nowMs - beganMs < lastingMs) return null;
   return `has exited ${Math.max(count, status.restarts)} times ${exitText(lastFailure)}`;
+}
+
+/** How often a container has exited since the last disturbance. */
+function exitCount(task: TaskObject, { recoveredMs }: Pick<Period, 'recoveredMs'>): number {
+  const count = crashesOf(task).filter((ms) => ms > (recoveredMs ?? 0)).length;
+  // A server that exits with 0 only shows in the number of restarts, which has no times.
+  return count === 0 && recoveredMs === undefined ? task.status.restarts : count;
 }
 
 /** A container that became unhealthy in a disturbance may only have failed to connect again. */

@@ -23,11 +23,7 @@ import { keepsProgramSince } from '../decide/releases/same-program.ts';
 export const recoveryMs = 30_000;
 
 /** While one of these is critical, good versions fail, too. */
-const ofCluster: readonly string[] = [
-  'no-quorum',
-  'network-silent',
-  'disk-filling',
-] satisfies ProblemKind[];
+const ofCluster: readonly string[] = ['no-quorum', 'network-silent'] satisfies ProblemKind[];
 
 /** The last time since the release at which something other than the version was wrong; undefined if nothing was. */
 export function disturbedMsOf(
@@ -39,8 +35,13 @@ export function disturbedMsOf(
   const { projectName } = revision;
   const supporting = supportingServices(view, running);
   const own = serversOf(view, projectName).filter((one) => release.services.includes(one.name));
+  const hostnames = [...own, ...supporting]
+    .flatMap((one) => containersOf(view, one))
+    .map((one) => get(view, 'node', one.nodeId ?? '')?.hostname);
+  const isFelt = ({ kind, subject }: ClusterProblem): boolean =>
+    kind === 'disk-filling' ? hostnames.includes(subject.name) : ofCluster.includes(kind);
   const isDisturbed =
-    problems.some((one) => one.severity === 'critical' && ofCluster.includes(one.kind)) ||
+    problems.some((one) => one.severity === 'critical' && isFelt(one)) ||
     isInMaintenance(view, projectName) ||
     own.some((one) => isInterrupted(view, one)) ||
     supporting.some((one) => !isServing(view, one));
@@ -85,14 +86,16 @@ export function supportingServices(
     Object.values(refs.networks).some((one) => networks.has(one)) &&
     (named.has(name) || tasksOfService(view, id).some((one) => named.has(one.containerName)));
   const isNeeded = (one: ServiceObject): boolean =>
-    named.has(one.name) || (!dependents.has(one) && release.services.includes(one.name));
+    named.has(one.name) ||
+    isDatabase(view, one, previous) ||
+    (!dependents.has(one) && release.services.includes(one.name));
   return [
     ...all.filter((one) => !changed.includes(one) && isNeeded(one)),
     ...allOf(view, 'service').filter(isNeighbour),
   ];
 }
 
-/** Whether a changed service only keeps the data of the others. New settings don't put such a service on trial. */
+/** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (databaseFamilyOf(service.spec.image ?? '') !== null) return true;
   return hasData(view, service) && !isRouted(service) && keepsProgramSince(view, previous, service.name);

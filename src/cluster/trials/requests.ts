@@ -11,12 +11,13 @@ export type Visit = {
 };
 
 export type Comparison = Period & {
-  /** When the former version was the only one, and since when the new one is. */
+  /** When the former version was the only one. */
   readonly formerMs: { readonly from: number; readonly until: number };
+  /** Since when the new version is the only one. */
   readonly deployedMs: number;
   /** The share of the requests that failed before the release. */
   readonly failedBefore: number;
-  /** If so, an address that the new version has served well proves that it can. */
+  /** The service relies on others, so an address that it has served well no longer counts against it. */
   readonly mayFailFromOutside: boolean;
 };
 
@@ -26,8 +27,8 @@ const failuresMin = 5;
 /** The share of failed requests has to grow by this much. */
 const marginShare = 0.2;
 const clientsMany = 3;
-/** After so many good responses in a row, an address counts as served well. */
-const provenCount = 10;
+/** An address counts as served well after so many good responses in a row, over at least this time. */
+const proof = { count: 3, ms: 10_000 };
 
 /** The share of failed requests in a period of the last five minutes; 0 without requests. */
 export function failedShare(
@@ -106,13 +107,19 @@ function failuresOfAddress(
   return { counted: lostCount < 1 ? [] : ofRegulars.slice(-lostCount), unknown: [] };
 }
 
-/** Whether the new version has served this address well at first, so that something else is the likelier cause. */
+/** Whether the new version has served this address well for a while, so that something else is the likelier cause. */
 function isProven(
   visits: readonly Visit[],
   { deployedMs, recoveredMs, mayFailFromOutside }: Comparison,
 ): boolean {
   const own = visits.filter((one) => one.timeMs >= deployedMs && one.outcome !== 'refused');
-  return mayFailFromOutside && own.findIndex(hasFailed) >= (recoveredMs === undefined ? provenCount : 1);
+  if (!mayFailFromOutside) return false;
+  if (recoveredMs !== undefined) return own.some(isServed);
+  let first = 0;
+  return own.some((one, index) => {
+    if (hasFailed(one)) first = index + 1;
+    return index + 1 - first >= proof.count && one.timeMs - (own[first]?.timeMs ?? 0) >= proof.ms;
+  });
 }
 
 /** Whether the addresses that have failed work again, as after a version has warmed up. */

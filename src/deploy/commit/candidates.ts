@@ -119,7 +119,9 @@ export class Candidates {
   }
 
   #nameOf(serviceName: string): string {
-    return `${this.#loaded.deployment.project.name}/git-candidate:${serviceName.replace(/^\W/, '_$&')}`;
+    const { name } = this.#loaded.deployment.project;
+    // `library/NAME` is an official image, and belongs to no application.
+    return `${name}${name === 'library' ? '-' : '/'}git-candidate:${serviceName.replace(/^\W/, '_$&')}`;
   }
 }
 

@@ -18,10 +18,12 @@ export type DataPlace = Pick<OwnData, 'path' | 'form'> & { readonly files: reado
 
 const scratch = new RegExp(
   String.raw`^/(?:tmp|run|dev|var/(?:tmp|run|lock|spool|lib/(?:apt|dpkg|rpm|nginx|php))|lib/apk)/|` +
-    String.raw`/(?:\.?(?:[\w.]+[-_])?caches?|te?mp|logs?|__pycache__|node_modules|site-packages|staticfiles|\.(?:npm|yarn|next|nuxt|git|pm2|pki))/|` +
+    String.raw`/(?:\.?(?:[\w.]+[-_])?caches?|__pycache__|node_modules|site-packages|staticfiles|\.(?:npm|yarn|next|nuxt|git|pm2|pki))/|` +
     String.raw`^/home/app/static/|\.(?:log(?:\.[\w-]+)*|pid|lock|te?mp|cache|pyc)$|/cache\.\w+(?:-\w+)?$`,
   'i',
 );
+/** Only a database or a directory of uploads counts in these. */
+const temporaryDir = /\/(?:te?mp|logs?)\//i;
 /** Only a database counts in these. */
 const system =
   /^\/(?:etc|s?bin|lib\w*|usr\/(?:local\/)?(?:s?bin|lib|etc))\/|\/\.(?!data\/)[^/]+\/|\/(?:sessions?|framework)\//;
@@ -30,12 +32,12 @@ const dataDir = /\/\.?(?:data|storage|files|db|database)\//i;
 const dataName =
   /\.(?:jpe?g|png|gif|webp|avif|heic|pdf|docx?|xlsx?|pptx?|od[ts]|zip|mp[34]|mov|webm|wav|csv|txt|md|(?:nd)?jsonl?|db|bin|dat|pickle|pkl)$|\/[\da-f-]{20,}$/i;
 const settingsName =
-  /(?:config|settings|manifest|package|package-lock|env|openapi|swagger|version)\.\w+$/i;
+  /(?:config|settings|manifest|package|package-lock|env|openapi|swagger|version)\.(?:json|txt)$/i;
 const codeName =
   /\.(?:[cm]?[jt]sx?|py|rb|php|jar|css|html|prisma|sql|sh)$|^(?:package\.json|migrations|bin|js|css)$/;
 
 /** Finds the databases and uploads among a container's files, and groups them by the place that a volume would have. */
-export function dataPlaces({ files, headOf, namesInImage, named }: WrittenFiles): DataPlace[] {
+export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFiles): DataPlace[] {
   const places = new Map<string, DataPlace & { readonly files: string[] }>();
   const add = (path: string, form: DataPlace['form'], file: string): void => {
     const place = places.get(path) ?? { path, form, files: [] };
@@ -66,9 +68,10 @@ export function dataPlaces({ files, headOf, namesInImage, named }: WrittenFiles)
     for (const file of own) {
       const isDatabase = isOfServer || databases.has(file) || isDatabaseName(withoutLog(file));
       const uploads = uploadDir.exec(file)?.[0];
+      const hasDataName = dataName.test(file) && !settingsName.test(file) && !built.has(topAdded(dir));
       const isUpload =
-        uploads !== undefined || dataDir.test(file) || (dataName.test(file) && !settingsName.test(file));
-      if (!isDatabase && (!isUpload || system.test(file) || built.has(topAdded(dir)))) continue;
+        uploads !== undefined || (!temporaryDir.test(file) && (dataDir.test(file) || hasDataName));
+      if (!isDatabase && (!isUpload || system.test(file))) continue;
       const path = isDatabase ? dir : (uploads ?? topAdded(dir));
       if (!hasCode(path)) add(path, 'directory', file);
       else if (isLinkedFile(withoutLog(file))) add(withoutLog(file), 'file', file);

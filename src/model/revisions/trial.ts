@@ -6,7 +6,7 @@ export type Trial = {
   /** Set when the release succeeds. */
   readonly endsMs?: number;
   /** By service: the share of its requests that failed just before the release. */
-  readonly failedBefore?: Readonly<Record<string, number>>;
+  readonly failedShares?: Readonly<Record<string, number>>;
   /** The last time at which something else was wrong, such as a node or the database. */
   readonly disturbedMs?: number;
 };

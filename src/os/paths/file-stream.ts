@@ -12,6 +12,7 @@ import {
 import { dirname } from 'node:path';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { removeFile } from '../files.ts';
 import { pathExistsSync, removeEmptyDirSync } from '../sync-files.ts';
@@ -92,6 +93,8 @@ export class FileUnpacker {
   /** Writes the next entry, with the modes that Git gives. */
   async write({ name, kind, digest, sizeBytes }: Entry): Promise<void> {
     const path = `${this.#dir}/${name}`;
+    // An entry without content waits for nothing, so many of them would block the daemon.
+    await setImmediate();
     makeDirectories(dirname(path));
     if (kind === 'link') return symlinkSync(digest, path);
     const [fd, hash] = [openSync(path, 'wx'), createHash('sha256')];

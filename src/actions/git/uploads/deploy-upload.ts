@@ -5,7 +5,6 @@ import { randomId } from '../../../base/ids.ts';
 import { isEveryAddress } from '../../../base/ports.ts';
 import { sha256Hex } from '../../../base/sha256.ts';
 import { shellWord } from '../../../base/shell-word.ts';
-import type { RecordTable } from '../../../manager/records.ts';
 import { unnamed } from '../../../model/access/audit.ts';
 import { commitLine, type GitRun, isFinished, runRecords, type RunRequest } from '../../../model/git.ts';
 import { clusterGap } from '../../../model/node-version.ts';
@@ -38,9 +37,15 @@ export async function* deployUpload(
 ): AsyncGenerator<UploadEvent, void, undefined> {
   const { project, id, body } = input;
   checkRequest(context, input);
+  checkChoice(context, input);
   const runner = await context.daemon.git.runner();
   const [key, queue] = [senderKey(project, id), new EventQueue<UploadEvent>(queuedEventsMax)];
-  const sender: Sender = { request: body, tell: (event) => queue.push(event), signal };
+  const sender: Sender = {
+    request: body,
+    tell: (event) => queue.push(event),
+    storeSettings: () => storeSettings(context, input),
+    signal,
+  };
   runner.senders.set(key, sender);
   try {
     const run = await queueRun(context, input, user?.name ?? unnamed.socket);
@@ -72,8 +77,8 @@ function checkRequest({ queries }: ManagerContext, { project, body }: Input): vo
 
 /** Returns the number of the run. */
 function queueRun(context: ManagerContext, input: Input, user: string): Promise<number> {
-  const { records, queries, clock, random } = context;
-  const { project, id, body } = input;
+  const { records, clock, random } = context;
+  const { project, id } = input;
   const [origin, sourceId] = [originOf(input), randomId(random)];
   return records.edit((table) => {
     const runs = table.get(runRecords, project) ?? [];
@@ -87,13 +92,16 @@ function queueRun(context: ManagerContext, input: Input, user: string): Promise<
         message: `${waitingMax} deployments of ${project} are waiting already`,
         hint: `flotilla git runs ${project}`,
       });
-    storeChoice(table, input, sourceId);
-    editAppOptions(table, queries, { project, options: body.options });
+    if (table.get(uploadRecords, project) === null)
+      table.put(uploadRecords, project, {
+        id: sourceId,
+        settings: { skipsOverride: true, trialMs: usualTrialMs },
+      });
     return requestRun(table, project, { ...origin, trigger: 'sync', user, createdMs: clock.nowMs() });
   });
 }
 
-/** Describes the files of a run. With uncommitted changes, `commit` goes on with the digest, so no two trees share it. */
+/** Describes the files of a run. With uncommitted changes, a part of their digest is appended to `commit`. */
 function originOf({ id, body: { groups, head } }: Input): Omit<RunRequest, 'trigger' | 'createdMs'> {
   const tree = sha256Hex(groups.join(''));
   if (head === undefined) return { commit: tree, upload: { id, tree, of: 'directory' } };
@@ -106,9 +114,9 @@ function originOf({ id, body: { groups, head } }: Input): Omit<RunRequest, 'trig
   };
 }
 
-/** Remembers the compose files, the profiles and the trial for the next upload. A repository shares its own with uploads. */
-function storeChoice(table: RecordTable, { project, body }: Input, newId: string): void {
-  const repository = table.get(sourceRecords, project);
+/** Refuses other compose files or profiles than those of the application's repository. */
+function checkChoice({ queries }: ManagerContext, { project, body }: Input): void {
+  const repository = queries.record(sourceRecords, project)?.value ?? null;
   const flags = { files: '--file', profiles: '--profile' } as const;
   for (const key of ['files', 'profiles'] as const) {
     const given = body[key];
@@ -120,17 +128,30 @@ function storeChoice(table: RecordTable, { project, body }: Input, newId: string
       `leave it out, or change it for both: flotilla git update ${project} ${words || `${flags[key]} ''`}`,
     );
   }
-  const { id, settings } = table.get(uploadRecords, project) ?? { id: newId, settings: undefined };
-  const {
-    files = settings?.files,
-    profiles = settings?.profiles,
-    trialMs = settings?.trialMs ?? usualTrialMs,
-  } = body;
-  const source = { id, settings: { files, profiles, trialMs, skipsOverride: true } };
-  checkSettingsSize(source);
-  table.put(uploadRecords, project, source);
-  if (repository !== null && body.trialMs !== undefined)
-    table.put(sourceRecords, project, { ...repository, settings: { ...repository.settings, trialMs } });
+}
+
+/** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
+async function storeSettings(
+  { records, queries }: ManagerContext,
+  { project, body }: Input,
+): Promise<void> {
+  const { files, profiles, trialMs, options } = body;
+  if ((files ?? profiles ?? trialMs ?? options) === undefined) return;
+  const given = {
+    ...(files && { files }),
+    ...(profiles && { profiles }),
+    ...(trialMs !== undefined && { trialMs }),
+  };
+  await records.edit((table) => {
+    for (const sources of [uploadRecords, sourceRecords]) {
+      const present = table.get(sources, project);
+      if (present === null) continue;
+      const source = { ...present, settings: { ...present.settings, ...given } };
+      checkSettingsSize(source);
+      table.put(sources, project, source);
+    }
+    editAppOptions(table, queries, { project, options });
+  });
 }
 
 function endOf(context: ManagerContext, project: string, run: GitRun): UploadEvent {

@@ -13,6 +13,7 @@ import { Table } from '../../parts/table.tsx';
 import { databaseTitles } from './add-database.tsx';
 import { editOverride } from './add-domain.tsx';
 import { useApplications } from '../../data/cluster.ts';
+import { databaseFamilyOf } from '../../../model/data/database-files.ts';
 
 /** `text`: the override file, which only admins can change. */
 type Props = { readonly project: string; readonly text: string; readonly isAdmin: boolean };
@@ -92,7 +93,9 @@ function Databases({ project, text, isAdmin }: Props): ReactNode {
   const added = databasesIn(text);
   const services = useApplications().data?.find((one) => one.name === project)?.services ?? [];
   const servicesOf = (kind: string): string[] =>
-    services.flatMap((one) => (one.image.split(/[:@]/)[0] === kind ? one.serviceName : []));
+    services.flatMap((one) =>
+      databaseFamilyOf(one.image) === databaseFamilyOf(kind) ? one.serviceName : [],
+    );
   const kinds = databaseKinds.filter((kind) => added.includes(kind) || servicesOf(kind).length > 0);
   if (kinds.length === 0) return <p className="muted">No database was added to {project}.</p>;
   return (
@@ -106,12 +109,7 @@ function Databases({ project, text, isAdmin }: Props): ReactNode {
           cell: (kind) => (
             <>
               {databaseTitles[kind]}
-              {!added.includes(kind) && (
-                <small>
-                  To remove it, deploy without it: it comes from the compose file, or from the option{' '}
-                  <code>--with</code>.
-                </small>
-              )}
+              {!added.includes(kind) && <small>To remove it, edit the file that names it.</small>}
             </>
           ),
         },
