@@ -113,7 +113,8 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   const { problems, isComplete } = await parts.survey();
   const [view, nowMs] = [records.read(), clock.nowMs()];
   const running = runningTrial(view, projectName, nowMs);
-  if (running?.release.id !== release.id) return change(parts, work, ({ trial: _, ...rest }) => rest);
+  if (running?.release.id !== release.id)
+    return change(parts, work, ({ trial: _ended, ...rest }) => rest);
   const disturbedMs = disturbedMsOf(view, running, { problems, nowMs });
   if (disturbedMs !== undefined && disturbedMs >= (running.trial.disturbedMs ?? 0) + storedEveryMs)
     return note(parts, work, { disturbedMs });

@@ -43,6 +43,7 @@ const orderOf = (contexts: object): object => ({
   labels: {},
 });
 const archive = 'GET /containers/{name}/archive';
+const upload = { project: 'missing', id: '0'.repeat(32) };
 const done = /"kind":"done"/;
 const shouted = /hello!.*"exitCode":0/s;
 const repository = { RESTIC_REPOSITORY: '/none', RESTIC_PASSWORD: 'none' };
@@ -187,5 +188,10 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   ],
   'POST /volumes/{name}/promote': [{ name: 'missing' }, /^CLUSTER_VOLUME_NOT_FOUND/],
   'POST /nodes/{node}/move-data': [{ node: 'missing' }, /^CLUSTER_NODE_NOT_FOUND/],
+  'PUT /projects/{project}/uploads/{id}': [{ ...upload, body: { groups: [] } }, /^DAEMON_BAD_REQUEST/],
+  'POST /projects/{project}/uploads/{id}/files': [
+    { ...upload, body: [Buffer.from('none')] },
+    /^DAEMON_GIT_FAILED/,
+  ],
   'GET /git/{project}/log': [{ project: 'missing' }, /^DAEMON_GIT_NOT_FOUND/],
 };

@@ -92,9 +92,9 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
     return (await timed(commands[side], { cwd, env })).wallMs;
   };
   for (const side of [ours, peer])
-    cleanup.defer(
-      async () => void (await side.command('', ['compose', '-p', 'large', 'down', '-t', '0'])),
-    );
+    cleanup.defer(async () => {
+      await side.command('', ['compose', '-p', 'large', 'down', '-t', '0']);
+    });
   const ms = { ours: [] as number[], peer: [] as number[] };
   // The first round sends and builds everything.
   for (let run = 0; run <= runs; run += 1)

@@ -140,7 +140,7 @@ test('a restore is a problem while it waits for a node', () => {
     {
       severity: 'critical',
       projectName: 'shop',
-      fix: expect.stringMatching(/^start node2; .*-p shop restore/),
+      fix: expect.stringMatching(/^start node2; .*backup restore -p shop/),
     },
   ]);
   world.comeBack('node2');

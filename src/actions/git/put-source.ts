@@ -234,7 +234,7 @@ function changeOf(before: GitSettings, body: GitSettings): SettingsChange {
 /** A URL starts afresh with what was known of its server. Credentials never follow it to another one. */
 function changed(
   before: StoredSource | null,
-  { options: _, ...body }: GitSettings,
+  { options: _storedApart, ...body }: GitSettings,
 ): Omit<StoredSource, 'id'> {
   const old: GitSettings = before?.settings ?? {
     pollMs: 60_000,

@@ -20,8 +20,6 @@ import { checkProjectName } from '../projects/project-name.ts';
 import { runSourceJob } from '../projects/sources.ts';
 import { overrideOf } from './variables.ts';
 import { badRequest } from '../../base/bad-request.ts';
-import { optionCommand } from '../../model/app-options.ts';
-import { storedAppOptions } from './app-options.ts';
 import { databaseFamilyOf } from '../../model/data/database-files.ts';
 
 const overridesMax = 1_000;

@@ -123,9 +123,10 @@ test('a server offers its client package, and a context has its own token', asyn
     `curl -fsk --retry 20 --retry-all-errors --retry-delay 1 --connect-to ::${server.address}: https://ops.localhost/client.tgz | ${same}`,
   );
   await user(
-    'flotilla user create -q eve --role viewer | flotilla context create eve --from node1 --token-file -',
+    'flotilla user create -q eve --role admin | flotilla context create eve --from node1 --token-file -',
   );
-  expect((await attempt('flotilla --context eve env set A=2')).stderr).toContain('DAEMON_NOT_PERMITTED');
+  await user('flotilla --context eve env ls && flotilla user rm eve');
+  expect((await attempt('flotilla --context eve env ls')).stderr).toContain('token');
 });
 
 test('a remote `up` names its machine, files and ports, and only a terminal is asked before `down -v`', async () => {
@@ -167,9 +168,8 @@ test('a removal also keeps anonymous volumes and paths, and takes an application
     expect(kept).toMatch(one);
 });
 
-test('`database rm` names the command that removes a database of --with, whose volume stays', async () => {
-  const { stderr } = await attempt('flotilla database rm postgres');
-  await user(/flotilla deploy .*/.exec(stderr)[0]);
+test('`database rm` removes a database of --with, whose volume stays', async () => {
+  await user('flotilla database rm postgres');
   expect(await ok(server, 'flotilla compose -p shop ps --services')).toBe('web');
   expect(await ok(server, 'flotilla volume ls -q')).toContain('shop_db-data');
   expect((await attempt('flotilla database add mariadb')).stderr).toMatch(
