@@ -32,11 +32,12 @@ const everyday: readonly (readonly [call: string, about: string])[] = [
   ['app history|stop|start|rm', 'List its revisions, stop it, or remove it'],
   ['env ls|set|rm|apply', 'Store variables (KEY=VALUE), then apply them'],
   ['domain ls|add|rm', 'Manage domains, with HTTPS'],
-  ['database add|rm', 'Add or remove postgres, mariadb or redis'],
-  ['backup schedule|create|restore', 'Manage backups; `backup snapshots` lists them'],
+  ['database add|rm', 'postgres or mariadb (service db), or redis'],
+  ['backup storage add NAME', 'Choose where backups go: --repo URL --init'],
+  ['backup create|restore', 'Also: backup snapshots, backup schedule NAME'],
   ['git add URL', 'Deploy each push to a repository'],
   ['node ls|add', 'Manage the servers of a cluster'],
-  ['user ls|invite|rm', 'Manage your team'],
+  ['user ls|invite|rm', 'Manage your team, after `ui publish HOST`'],
   ['ui', 'Open the web UI'],
   ['compose up|down|…', 'Run Compose applications, as with Docker'],
 ];
@@ -46,7 +47,6 @@ export function helpPage(root: Command): string {
   const width = Math.max(...everyday.map(([call]) => call.length)) + 2;
   return [
     `Usage: ${root.name()} ${root.usage()}`,
-    '',
     ...everyday.map(([call, about]) => `  ${call.padEnd(width)}${about}`),
     '',
     'Commands work on the application of this directory, or on that of -p NAME.',

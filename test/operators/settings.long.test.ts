@@ -71,6 +71,15 @@ describe('a rollback', () => {
     ).not.toContain('KEY');
   });
 
+  test('a new variable that comes with new code counts as a setting, if the former code reads .env', async () => {
+    const { up, run } = await shop();
+    await run('env set app A=1');
+    await up({ web: { ...web({ V: '1' }), env_file: '.env' } });
+    await run('env set app B=2');
+    await up({ web: { ...web({ V: '2' }), env_file: '.env' } });
+    expect(await run('app history -p app')).toMatch(/new code\s+changed settings: B\n/);
+  });
+
   test('keeps a generated password that only a .env has, and takes the other variables back', async () => {
     const { up, run, dotenv, state } = await shop();
     const services = { db, web: { image: 'web:latest', env_file: '.env' } };

@@ -15,6 +15,7 @@ import { listSnapshots, readFile, type Snapshot } from '../../os/programs/restic
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import { checkInput, repositoryOn } from '../data-steps/repository.ts';
+import { defaultRepository } from '../data-steps/named-storage.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
@@ -33,8 +34,9 @@ export type Archive = {
 };
 
 /**
- * Without a repository, it is that of the application's schedule. A deployer needs a permit for any other, because
- * restic runs as root on the nodes. Errors: DAEMON_NOT_PERMITTED, ENGINE_VOLUME_BACKUP, ENGINE_PROGRAM_MISSING.
+ * Without a repository, it is that of the application's schedule, or else the default one. A deployer needs a permit
+ * for any but the schedule's, because restic runs as root on the nodes.
+ * Errors: DAEMON_NOT_PERMITTED, ENGINE_VOLUME_BACKUP, ENGINE_PROGRAM_MISSING.
  */
 export function archiveOf(
   command: Pick<Command, 'context' | 'signal' | 'report'>,
@@ -52,7 +54,8 @@ export function archiveOf(
   const place = given['RESTIC_REPOSITORY'] ?? '';
   const scheduled =
     place === '' ? applicationScheduleOf(context.queries.view(), project)?.source.repository : undefined;
-  const variables = scheduled ?? given;
+  const variables =
+    place === '' ? (scheduled ?? defaultRepository(context.queries, user) ?? given) : given;
   checkInput({ repository: variables });
   if (isLimited(user) && scheduled === undefined) {
     const needed = { kind: 'repository', value: withoutLogins(place), path: '' } as const;

@@ -20,6 +20,15 @@ export function storagesOf(queries: Pick<Queries, 'records'>): BackupStorage[] {
   );
 }
 
+/** The repository for an admin who names none: that of `backup storage add`, if exactly one was added. */
+export function defaultRepository(
+  queries: Pick<Queries, 'records'>,
+  user: Principal | undefined,
+): Variables | undefined {
+  const [first, second] = queries.records(storageRecords);
+  return isLimited(user) || second !== undefined ? undefined : first?.value.repository;
+}
+
 /** Errors: CLUSTER_BACKUP_NOT_FOUND. */
 export function findStorage(queries: Pick<Queries, 'records'>, name: string): BackupStorage {
   const all = storagesOf(queries);

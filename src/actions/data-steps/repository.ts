@@ -31,9 +31,13 @@ export function checkInput({
   if (unknown !== undefined)
     throw backupFailure(`${unknown} is not passed to restic`, 'see docs/backup.md');
   if (place === '')
-    throw backupFailure('no repository was given', 'use --storage or --repo, or set RESTIC_REPOSITORY', {
-      flag: '--repo',
-    });
+    throw backupFailure(
+      'no repository was given',
+      'use --storage or --repo, or set RESTIC_REPOSITORY; to add a storage: flotilla backup storage add NAME --repo REPOSITORY --init',
+      {
+        flag: '--repo',
+      },
+    );
   const advice = adviceForUrl(place);
   if (advice !== null) throw backupFailure(advice.message, advice.hint);
   if (password === '')

@@ -13,7 +13,7 @@ import {
   testBackupStorage,
 } from '../../api/schedules.ts';
 import { type Action, managerAction } from '../action.ts';
-import { storagesOf, withStorage } from '../data-steps/named-storage.ts';
+import { defaultRepository, storagesOf, withStorage } from '../data-steps/named-storage.ts';
 import { admitStart } from '../policy/admit.ts';
 
 /** Jobs and scheduled backups. Their code is loaded by the first call. */
@@ -43,8 +43,9 @@ export const scheduleActions: readonly Action[] = [
         storage === undefined
           ? undefined
           : withStorage(context.queries, { storage, repository }, user).repository;
+      const byDefault = defaultRepository(context.queries, user);
       const plan = changedPlan(
-        { ...update, name, plan: given, stored, warn: (one) => warnings.push(one) },
+        { ...update, name, plan: given, stored, byDefault, warn: (one) => warnings.push(one) },
         backups.list(),
       );
       await checkPlan(context, { ...body, name, plan }, signal);

@@ -24,6 +24,7 @@ type Named = { readonly name: string; readonly plan: BackupPlan };
 type Change = Named &
   Update & {
     readonly stored?: InRepository['repository'] | undefined;
+    readonly byDefault?: InRepository['repository'] | undefined;
     readonly warn: (warning: string) => void;
   };
 
@@ -63,7 +64,8 @@ function withRepository(change: Change, existing: readonly Named[]): BackupPlan 
   const own = sourcesOf(existing.filter((one) => one.name === name));
   if (placeOf(source) === '') {
     const same = [...own, ...sourcesOf(existing)].find((one) => subjectOf(one) === subjectOf(source));
-    return same === undefined ? plan : using(same.repository);
+    const repository = same?.repository ?? change.byDefault;
+    return repository === undefined ? plan : using(repository);
   }
   // The same repository keeps its password and the variables of its storage.
   const former = own.find((one) => placeOf(one) === placeOf(source));

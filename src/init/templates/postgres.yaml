@@ -5,6 +5,7 @@ services:
     environment:
       POSTGRES_USER: app
       POSTGRES_DB: app
+      PGUSER: app
       POSTGRES_PASSWORD: ${DB_PASSWORD:?}
     # A push generates this variable, and stores it as a secret. On your own machine, it is in .env.
     x-generate: [DB_PASSWORD]

@@ -55,4 +55,13 @@ test('a deployer only reaches its own application and permitted places', async (
     expect(await refusal(...shop, verb, '--repo', '')).toContain(
       `may not use the host's path ${dir}/uploads`,
     );
+  // The only storage is the default, but just for an admin.
+  await world.ok(['backup', 'storage', 'add', 'only']);
+  await world.ok(['backup', 'rm', 'nightly']);
+  world.setEnv('RESTIC_REPOSITORY', undefined);
+  expect((await world.ok([...shop, 'backups'])).stdout).toContain('nightly');
+  expect(await refusal(...shop, 'backups')).toContain('no repository was given');
+  await world.ok(['backup', 'schedule', 'plain', '-p', 'shop']);
+  const listed = (await world.ok(['backup', 'ls'])).stdout;
+  for (const text of ['0 3 * * *', repository]) expect(listed).toContain(text);
 });

@@ -144,3 +144,12 @@ test.for([
     expect(await served()).toBe(version);
   },
 );
+
+test("a deployer's options add a volume to the override file, but no path of the server", async () => {
+  await world.ok(['deploy', '--volume', '/uploads'], asPipeline());
+  const stored = await ok('override show shop');
+  expect(stored).toContain(':/uploads');
+  for (const path of ['/etc:/host', '/${KEY}'])
+    expect((await world.run(['deploy', '--volume', path], asPipeline())).code).not.toBe(0);
+  expect(await ok('override show shop')).toBe(stored);
+}, 180_000);

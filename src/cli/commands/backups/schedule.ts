@@ -17,6 +17,8 @@ type Source = BackupPlan['source'];
 
 const subjectFlags = ['application', 'volume', 'store-snapshot', 'store'];
 
+const nightly = '0 3 * * *';
+
 export const scheduleCommand: Definition = defineCommand('backup schedule', runSchedule, (command) =>
   backupFlags(
     resticFlags(
@@ -27,7 +29,10 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
             'With --storage and --repo, the repository is stored under that name, as by `backup storage add`',
         )
         .argument('<name>')
-        .option('--cron <expression>', 'Minute, hour, day of the month, month and day of the week')
+        .option(
+          '--cron <expression>',
+          `Minute, hour, day of the month, month and day of the week (default: "${nightly}")`,
+        )
         .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
         .option('--keep <count>', 'Number of backups to keep, or "all" (default: 7)')
         .option('--skip-weekly', "Don't also keep one backup for each of the last four weeks")
@@ -66,12 +71,11 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       : await ofDirectory(context);
   const source = named ?? (await sourceOf({ ...options, ...subject }, context));
   const cron = text(options['cron']) ?? present?.plan?.cron;
-  if (cron === undefined) throw usage("give the time of the backups, such as --cron '0 3 * * *'");
   const reset = resetsOf(options, backupSettings);
   if (keep !== undefined && reset.includes('keep')) throw usage('--keep contradicts --reset keep');
   const isKeepReset = reset.includes('keep') || reset.includes(allSettings);
   const plan: BackupPlan = {
-    cron,
+    cron: cron ?? nightly,
     ...given(options, { timezone: 'timezone' }),
     keep: keep ?? (isKeepReset ? undefined : present?.keep) ?? keepUsual,
     ...(options['skipMissed'] === true && { skipsMissed: true }),
@@ -90,6 +94,8 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       client.call(putBackupSchedule, { name, body, ...update }),
     );
   await context.out.write(`${name}\n`);
+  if (cron === undefined)
+    await context.err.write('It runs every night at 03:00. To choose another time, add --cron.\n');
   if (present === undefined && storage !== undefined) await context.err.write(nextSteps(name, source));
 }
 

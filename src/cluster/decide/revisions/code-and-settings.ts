@@ -46,8 +46,9 @@ export function differenceOf(view: View, pair: Pair): Difference {
     (name) => !Object.hasOwn(settingsOf(after), name),
   );
   const hasOtherCode = isChanged && (isAmended || !isSameCode(before, after));
-  // New code may use other variables, although nobody has changed one.
-  const isUsedByBoth = (name: string): boolean => Object.hasOwn(before.source.stored, name);
+  // New code may use other variables, although nobody has changed one. `env_file: .env` uses them all.
+  const isUsedByBoth = (name: string): boolean =>
+    before.source.readsDotenv || Object.hasOwn(before.source.stored, name);
   return {
     hasOtherCode,
     variables: (hasOtherCode ? variables.filter(isUsedByBoth) : [...variables, ...removed]).sort(),
