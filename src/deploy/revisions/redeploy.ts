@@ -83,12 +83,14 @@ async function* unbuiltVariables({ source, files }: LoadedProject, kept: readonl
   );
   if (names.length === 0) return;
   const command =
-    revision?.commit === undefined ? 'flotilla compose up --build' : `flotilla git sync ${projectName}`;
+    revision?.commit === undefined
+      ? 'flotilla compose up --build'
+      : `flotilla deploy, or with a repository, flotilla git sync ${projectName}`;
   yield {
     kind: 'warning',
     message:
       `the image was built with other values of ${names.sort().join(', ')}. ` +
-      `If its build reads them, a new build is needed: ${command}, or flotilla deploy`,
+      `If its build reads them, a new build is needed: ${command}`,
   };
 }
 
