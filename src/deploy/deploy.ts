@@ -14,7 +14,7 @@ import { locatedError } from './project-error.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
 import { keptScale, withSource } from './revisions/keep-source.ts';
 import { openSource } from './revisions/open-source.ts';
-import { planWithLogins } from './older-leader.ts';
+import { planWithLogins, withKnownLists } from './older-leader.ts';
 
 /** The defaults are those of `compose up --detach`. */
 export type DeployOptions = Omit<Access, 'client'> &
@@ -76,7 +76,8 @@ export async function* deployLoaded(
       { ...options, client },
     );
     const kept = yield* withSource(prepared, loaded, options.isStack === true);
-    yield* send({ ...prepared, deployment: kept }, options, client);
+    const known = await withKnownLists(kept, { ...options, client });
+    yield* send({ ...prepared, deployment: known }, options, client);
   } catch (error) {
     throw locatedError(error, loaded.files);
   }

@@ -1,6 +1,7 @@
 import { isAppError } from '../base/app-error.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import { planProject } from '../api/deploy.ts';
+import { inspectFilePlacing } from '../api/project-files.ts';
 import type { RegistryLogin } from '../api/image-transfers.ts';
 import type { Deployment } from '../model/deployment.ts';
 import type { Plan } from '../model/plan.ts';
@@ -54,6 +55,19 @@ export async function planWithLogins(
       throw error;
   }
   return client.call(planProject, { project, body: { deployment } }, signal);
+}
+
+/** Leaves out the lists of mounted files for a leader up to 0.5.0, which would refuse them. */
+export async function withKnownLists(
+  deployment: Deployment,
+  { client, signal }: Pick<Access, 'client' | 'signal'>,
+): Promise<Deployment> {
+  if (deployment.loadedFrom === undefined) return deployment;
+  const { inPlace, inWritable, ...loadedFrom } = deployment.loadedFrom;
+  if ((inPlace ?? inWritable) === undefined) return deployment;
+  const project = deployment.project.name;
+  const placing = await client.call(inspectFilePlacing, { project }, signal).catch(nullIfUnknown);
+  return placing === null ? { ...deployment, loadedFrom } : deployment;
 }
 
 /** For a call that an older daemon doesn't have. */
