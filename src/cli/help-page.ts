@@ -37,7 +37,7 @@ const everyday: readonly (readonly [call: string, about: string])[] = [
   ['backup create|restore', 'Also: backup snapshots, backup schedule NAME'],
   ['git add URL', 'Deploy each push to a repository'],
   ['node ls|add', 'Manage the servers of a cluster'],
-  ['user ls|invite|rm', 'Manage your team, after `ui publish HOST`'],
+  ['user invite NAME --role R', 'Invite a colleague, after `ui publish HOST`'],
   ['ui', 'Open the web UI'],
   ['compose up|down|…', 'Run Compose applications, as with Docker'],
 ];
