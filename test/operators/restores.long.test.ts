@@ -63,7 +63,7 @@ test('an undo that keeps failing is a problem, and ends when its cause is gone',
   await interrupt();
   expect(running().length).toBe(0);
   expect(await attempt('status')).toMatch(
-    /can't be undone[^]*read-only file system[^]*restore --give-up/,
+    /can't be undone[^]*read-only file system[^]*restore -p app --give-up/,
   );
   fake.stepError = null;
   await world.pass(10_000);

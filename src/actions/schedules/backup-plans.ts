@@ -64,7 +64,7 @@ function withRepository(change: Change, existing: readonly Named[]): BackupPlan 
   const own = sourcesOf(existing.filter((one) => one.name === name));
   if (placeOf(source) === '') {
     const same = [...own, ...sourcesOf(existing)].find((one) => subjectOf(one) === subjectOf(source));
-    const repository = same?.repository ?? change.byDefault;
+    const repository = same?.repository ?? (own.length === 0 ? change.byDefault : undefined);
     return repository === undefined ? plan : using(repository);
   }
   // The same repository keeps its password and the variables of its storage.

@@ -15,7 +15,7 @@ import { allOf, get, servicesOfProject, tasksOfService, type View } from '../sta
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { isReliable, stateOf } from '../view/remote-tasks.ts';
 import { beginningOf } from '../../model/revisions/trial.ts';
-import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { isDatabaseImage } from '../../model/data/database-files.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
 import { keepsProgramSince } from '../decide/releases/same-program.ts';
 
@@ -87,7 +87,7 @@ export function supportingServices(
     (named.has(name) || tasksOfService(view, id).some((one) => named.has(one.containerName)));
   const isNeeded = (one: ServiceObject): boolean =>
     named.has(one.name) ||
-    isDatabase(view, one, previous) ||
+    (changedNames.includes(one.name) && isDatabase(view, one, previous)) ||
     (!dependents.has(one) && release.services.includes(one.name));
   return [
     ...all.filter((one) => !changed.includes(one) && isNeeded(one)),
@@ -97,8 +97,9 @@ export function supportingServices(
 
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
-  if (databaseFamilyOf(service.spec.image ?? '') !== null) return true;
-  return hasData(view, service) && !isRouted(service) && keepsProgramSince(view, previous, service.name);
+  if (isRouted(service)) return false;
+  if (isDatabaseImage(service.spec.image ?? '')) return true;
+  return hasData(view, service) && keepsProgramSince(view, previous, service.name);
 }
 
 function hasData(view: View, service: ServiceObject): boolean {

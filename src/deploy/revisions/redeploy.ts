@@ -85,7 +85,7 @@ async function* unbuiltVariables({ source, files }: LoadedProject, kept: readonl
   const command =
     revision?.commit === undefined
       ? 'flotilla compose up --build'
-      : `flotilla deploy, or with a repository, flotilla git sync ${projectName}`;
+      : `flotilla deploy (with a repository: flotilla git sync ${projectName})`;
   yield {
     kind: 'warning',
     message:

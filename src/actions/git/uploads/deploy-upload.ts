@@ -131,10 +131,9 @@ function checkChoice({ queries }: ManagerContext, { project, body }: Input): voi
 }
 
 /** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
-async function storeSettings(
-  { records, queries }: ManagerContext,
-  { project, body }: Input,
-): Promise<void> {
+async function storeSettings(context: ManagerContext, input: Input): Promise<void> {
+  const { records, queries } = context;
+  const { project, body } = input;
   const { files, profiles, trialMs, options } = body;
   if ((files ?? profiles ?? trialMs ?? options) === undefined) return;
   const given = {
@@ -143,6 +142,8 @@ async function storeSettings(
     ...(trialMs !== undefined && { trialMs }),
   };
   await records.edit((table) => {
+    // The repository may have changed while the upload has waited.
+    checkChoice(context, input);
     for (const sources of [uploadRecords, sourceRecords]) {
       const present = table.get(sources, project);
       if (present === null) continue;

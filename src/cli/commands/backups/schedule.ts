@@ -71,6 +71,9 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       : await ofDirectory(context);
   const source = named ?? (await sourceOf({ ...options, ...subject }, context));
   const cron = text(options['cron']) ?? present?.plan?.cron;
+  // An older leader doesn't list the plan.
+  if (cron === undefined && present !== undefined)
+    throw usage(`give the time of the backups, such as --cron '${nightly}'`);
   const reset = resetsOf(options, backupSettings);
   if (keep !== undefined && reset.includes('keep')) throw usage('--keep contradicts --reset keep');
   const isKeepReset = reset.includes('keep') || reset.includes(allSettings);
@@ -95,7 +98,9 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     );
   await context.out.write(`${name}\n`);
   if (cron === undefined)
-    await context.err.write('It runs every night at 03:00. To choose another time, add --cron.\n');
+    await context.err.write(
+      `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
+    );
   if (present === undefined && storage !== undefined) await context.err.write(nextSteps(name, source));
 }
 
