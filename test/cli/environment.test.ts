@@ -188,6 +188,7 @@ describe("Docker's configuration", () => {
     });
     expect(readDockerConfig({ HOME: join(folder, 'none') })).toEqual({
       currentContext: null,
+      loginServers: [],
       proxyVariables: {},
     });
   });
