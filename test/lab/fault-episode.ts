@@ -6,13 +6,18 @@ import type { Target } from './fault-catalog.ts';
 import type { Episode, PlannedFault } from './fault-plan.ts';
 import * as rules from './fault-rules.ts';
 import type { Shop } from './fault-shop.ts';
-import { boot } from './fault-steps.ts';
+import { boot, succeed } from './fault-steps.ts';
 import type { CommandRun, StatusSample, Timeline } from './fault-timeline.ts';
 import { sampleStatus, type Watch } from './fault-watch.ts';
 import type { Lab } from './lab.ts';
 import type { Machine } from './machine.ts';
 
-export type Site = { readonly lab: Lab; readonly shop: Shop; readonly watch: Watch };
+export type Site = {
+  readonly lab: Lab;
+  readonly shop: Shop;
+  readonly watch: Watch;
+  readonly hasTrials: boolean;
+};
 
 const { limits } = rules;
 const samplePauseMs = 4_000;
@@ -48,6 +53,7 @@ export class EpisodeRun {
 
   async play(): Promise<Timeline> {
     await this.#attempt('webhook', () => this.#site.watch.renewWebhook());
+    await this.#attempt('trial', () => this.#beginTrial());
     await this.#forEach('prepare');
     const { problems } = await sampleStatus(this.#operatorNode());
     this.#record({ beganMs: Date.now(), oldProblemIds: problems?.map(({ id }) => id) ?? [] });
@@ -59,8 +65,22 @@ export class EpisodeRun {
     const timeline = this.#timeline();
     await this.#attempt('containers', () => recovered(this.#site.lab));
     await this.#forEach('check');
+    await this.#attempt('trial', () => this.#checkTrial());
     await this.#attempt('rows', () => this.#checkRows());
     return { ...timeline, lostRows: this.#facts.lostRows };
+  }
+
+  /** Puts a good version on trial, unless the fault is one of the application itself. */
+  async #beginTrial(): Promise<void> {
+    const { shop, hasTrials } = this.#site;
+    if (!hasTrials || this.#episode.some(({ fault }) => fault.layer === 'application')) return;
+    await succeed(shop.up(this.#operatorNode(), { number: shop.version.number + 1 }, '--trial', '15m'));
+  }
+
+  async #checkTrial(): Promise<void> {
+    const history = await this.#operatorNode().ok(['compose', '-p', 'shop', 'history']);
+    if (history.includes('its trial has failed'))
+      throw new Error(`a good version was taken back:\n${history}`);
   }
 
   async #forEach(step: 'prepare' | 'check'): Promise<void> {

@@ -87,7 +87,7 @@ async function setUp(lab: Lab, first: Machine): Promise<Site> {
     ({ problems }) => problems?.length === 0,
     90_000,
   );
-  return { lab, shop, watch };
+  return { lab, shop, watch, hasTrials: values.release === '' };
 }
 
 /** Prints the verdicts, and returns whether the episode has passed. */
