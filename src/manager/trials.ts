@@ -20,6 +20,7 @@ import {
   supportingServices,
 } from '../cluster/trials/disturbances.ts';
 import { changeRelease, failTrial } from '../cluster/trials/end-trial.ts';
+import { outsideDatabasesOf } from '../cluster/trials/outside-databases.ts';
 import {
   type Comparison,
   evidenceOfRequests,
@@ -34,6 +35,7 @@ import { awaitsSettings, type Release } from '../model/revisions/release.ts';
 import { beginningOf, type Trial } from '../model/revisions/trial.ts';
 import { evidenceLines } from '../model/service-update.ts';
 import type { TaskObject } from '../model/task-object.ts';
+import { isServerDown } from './outside-hosts.ts';
 import type { Records } from './records.ts';
 import type { Controller, Due } from './runner.ts';
 
@@ -118,6 +120,10 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   const disturbedMs = disturbedMsOf(view, running, { problems, nowMs });
   if (disturbedMs !== undefined && disturbedMs >= (running.trial.disturbedMs ?? 0) + storedEveryMs)
     return note(parts, work, { disturbedMs });
+  // NOTE: a database that answers is asked once for each problem, because MySQL blocks a host that keeps hanging up.
+  const isNew = (one: ClusterProblem): boolean =>
+    one.projectName === projectName && one.sinceMs > (running.trial.reachedMs ?? 0);
+  if (problems.some(isNew) && !(await reachOutsideDatabases(parts, work, running))) return;
   const period = { recoveredMs: disturbedMs && disturbedMs + recoveryMs, nowMs };
   // The run would overwrite the verdict with its own result.
   const isRunOpen = recordOf(view, runRecords, projectName)?.value.some(
@@ -129,6 +135,24 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
     const evidence = await evidenceOf(parts, { work, running, problem, period }, signal);
     if (evidence !== null) return convict(parts, { work, running, problem, evidence }, signal);
   }
+}
+
+/** Connects to the application's outside databases, and stores the result. Returns false if one is down. */
+async function reachOutsideDatabases(
+  parts: TrialParts,
+  work: Work,
+  running: RunningTrial,
+): Promise<boolean> {
+  const { records, clock } = parts;
+  const databases = outsideDatabasesOf(records.read(), running);
+  if (databases.length === 0) return true;
+  const isDown = (await Promise.all(databases.map((one) => isServerDown(one, clock)))).includes(true);
+  await note(
+    parts,
+    work,
+    isDown ? { disturbedMs: clock.nowMs(), reachedMs: 0 } : { reachedMs: clock.nowMs() },
+  );
+  return !isDown;
 }
 
 type Case = { readonly work: Work; readonly running: RunningTrial; readonly problem: ClusterProblem };
@@ -170,6 +194,7 @@ async function convict(
   const before = records.read();
   for (const other of supportingServices(before, running).flatMap((one) => containersOf(before, one)))
     if (await parts.isAiling(other, signal)) return note(parts, work, { disturbedMs: clock.nowMs() });
+  if (!(await reachOutsideDatabases(parts, work, running))) return;
   const kept = problem.subject.type === 'service' ? task?.status.evidence : undefined;
   const output =
     task === undefined

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { evidenceOfContainers } from '../../src/cluster/trials/containers.ts';
+import { outsideDatabasesIn } from '../../src/cluster/trials/outside-databases.ts';
 import { evidenceOfRequests, failedShare } from '../../src/cluster/trials/requests.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 
@@ -61,6 +62,7 @@ test.for([
   ["that client has the visitor's address", [asks('a', '/', always, 60), asks('a', '/', never)], {}],
   ['the page has failed before', [crowd('/', always)], {}],
   ['only the counters know that it has', [crowd('/', always, 60)], { failedBefore: 0.9 }],
+  ['a table is locked in its first seconds', [crowd('/', (second) => second > 63)], {}],
   ['it fails late, as with a locked table', [crowd('/', (second) => second > 80)], {}],
   [
     'it has not connected again after a disturbance',
@@ -124,10 +126,27 @@ test.for([
   ['a hang', [hung], undefined, 'web-1 has become unhealthy'],
   ['one crash of each', [container([70]), container([71]), container([72])], undefined, undefined],
   ['an old crash, and two just now', [container([40, 99, 100])], undefined, undefined],
+  ['crashes that are over', [container([70, 71, 73], { startedMs: 74_000 })], undefined, undefined],
   ['crashes in a disturbance', [container([40, 50, 60, 90])], 65_000, undefined],
   ['a hang since a disturbance', [hung], 75_000, undefined],
   ['a hang beside single crashes', [hung, container([50]), container([60])], undefined, undefined],
   ['one bad container of three', [hung, container([]), container([])], undefined, undefined],
 ] as const)('the evidence of %s', ([, tasks, recoveredMs, text]) => {
   expect(evidenceOfContainers(tasks, { recoveredMs, sinceMs: 40_000, nowMs: 101_000 })?.text).toBe(text);
+});
+
+test.for([
+  [{ DATABASE_URL: 'postgresql+psycopg://app:p@ss@db.shop.test/app?ssl=1' }, 'db.shop.test:5432'],
+  [{ SPRING_URL: 'jdbc:mysql://192.0.2.4:3307/app' }, '192.0.2.4:3307'],
+  [{ PGHOST: 'a.test', REDIS_HOST: 'rediss://b.test' }, 'a.test:5432 b.test:6379'],
+  [{ DB_HOST: 'a.test', DB_PORT: '6432', WORDPRESS_DB_HOST: 'b.test:3306' }, 'a.test:6432 b.test:3306'],
+  [{ DATABASE_URL: 'postgres://db/app', PGHOST: '/run/postgresql', EMPTY: null }, ''],
+  [{ SITE: 'https://shop.test:8443', SMTP_HOST: 'mail.test', SMTP_PORT: '25' }, ''],
+  [{ DB_HOST: 'a.test', MYSQL_HOST: 'b.test', MYSQL_PORT: '99999' }, ''],
+] as const)('the outside databases of %j are "%s"', ([environment, wanted]) => {
+  expect(
+    outsideDatabasesIn(environment)
+      .map(({ host, port }) => `${host}:${port}`)
+      .join(' '),
+  ).toBe(wanted);
 });

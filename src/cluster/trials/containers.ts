@@ -37,8 +37,15 @@ function crashText(
   // The first crash may be an accident of its own. Of many crashes, only the last ones are known.
   const beganMs =
     (crashes.length < failuresMany ? crashes[1] : undefined) ?? Math.max(sinceMs, recoveredMs ?? 0);
-  if (count < crashesMin || nowMs - beganMs < lastingMs) return null;
+  if (count < crashesMin || nowMs - beganMs < lastingMs || hasOutlasted(task, nowMs)) return null;
   return `has exited ${Math.max(count, status.restarts)} times ${exitText(lastFailure)}`;
+}
+
+/** Whether a container has by now run twice as long as its crashes took, so that their cause has passed. */
+function hasOutlasted(task: TaskObject, nowMs: number): boolean {
+  const [{ state, startedMs }, crashes] = [task.status, crashesOf(task)];
+  if (state !== 'running' || crashes.length === 0) return false;
+  return nowMs - (startedMs ?? nowMs) > 2 * (Math.max(...crashes) - Math.min(...crashes));
 }
 
 /** How often a container has exited since the last disturbance. */

@@ -98,7 +98,8 @@ export function supportingServices(
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (isRouted(service)) return false;
-  if (isDatabaseImage(service.spec.image ?? '')) return true;
+  // The name of a built image, such as shop-redis-worker, comes from its service.
+  if (service.spec.build === undefined && isDatabaseImage(service.spec.image ?? '')) return true;
   return hasData(view, service) && keepsProgramSince(view, previous, service.name);
 }
 

@@ -29,6 +29,8 @@ const marginShare = 0.2;
 const clientsMany = 3;
 /** An address counts as served well after so many good responses in a row, over at least this time. */
 const proof = { count: 3, ms: 10_000 };
+/** This time is enough if all requests were served until a moment, and none since. */
+const proofBeforeBreakMs = 2_000;
 
 /** The share of failed requests in a period of the last five minutes; 0 without requests. */
 export function failedShare(
@@ -115,10 +117,12 @@ function isProven(
   const own = visits.filter((one) => one.timeMs >= deployedMs && one.outcome !== 'refused');
   if (!mayFailFromOutside) return false;
   if (recoveredMs !== undefined) return own.some(isServed);
+  const hasBreak = own.findLastIndex(isServed) < own.findIndex(hasFailed);
+  const neededMs = hasBreak ? proofBeforeBreakMs : proof.ms;
   let first = 0;
   return own.some((one, index) => {
     if (hasFailed(one)) first = index + 1;
-    return index + 1 - first >= proof.count && one.timeMs - (own[first]?.timeMs ?? 0) >= proof.ms;
+    return index + 1 - first >= proof.count && one.timeMs - (own[first]?.timeMs ?? 0) >= neededMs;
   });
 }
 

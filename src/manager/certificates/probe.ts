@@ -2,8 +2,8 @@ import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
-import { BlockList } from 'node:net';
 import { type Clock, timeout } from '../../base/clock.ts';
+import { isOutsideAddress, isUnknownName } from '../outside-hosts.ts';
 
 /** Why a name does not lead to the cluster. `isCertain`: the CA would most likely fail, too. */
 export type Miss = { readonly detail: string; readonly isCertain: boolean };
@@ -11,23 +11,6 @@ export type Miss = { readonly detail: string; readonly isCertain: boolean };
 const token = 'flotilla-probe';
 const answerMsMax = 5_000;
 const answerLengthMax = 1_000;
-
-/** A deployer chooses the name. It must not lead the leader to its own services, or to those of a cloud's metadata. */
-const barred = new BlockList();
-for (const subnet of [
-  '0.0.0.0/8',
-  '127.0.0.0/8',
-  '169.254.0.0/16',
-  '100.100.100.200/32',
-  '224.0.0.0/3',
-  '::/127',
-  'fe80::/10',
-  'fd00:ec2::/32',
-  'ff00::/8',
-]) {
-  const [address = '', length] = subnet.split('/');
-  barred.addSubnet(address, Number(length), address.includes(':') ? 'ipv6' : 'ipv4');
-}
 
 /** `hasProxy`: the leader reaches the CA through a proxy, so its DNS server may not know public names. */
 type ProbeOptions = { readonly thumbprint: string; readonly clock: Clock; readonly hasProxy?: boolean };
@@ -49,9 +32,7 @@ export async function probeHost(
   { resolve, fetch }: Reach = { resolve: (name) => lookup(name, { all: true }), fetch: fetchAnswer },
 ): Promise<Miss | null> {
   try {
-    const addresses = (await resolve(host)).filter(
-      (one) => !barred.check(one.address, one.family === 6 ? 'ipv6' : 'ipv4'),
-    );
+    const addresses = (await resolve(host)).filter(isOutsideAddress);
     // The file of hosts often maps the machine's own name to a loopback address.
     if (addresses.length === 0) return { detail: 'it has only local addresses', isCertain: false };
     using signal = timeout(clock, answerMsMax);
@@ -60,7 +41,7 @@ export async function probeHost(
     // NOTE: deployers read the detail, so it has nothing of the response.
     return { detail: 'another server answers', isCertain: status === 200 || status === 404 };
   } catch (error) {
-    const isUnknown = error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
+    const isUnknown = isUnknownName(error);
     return {
       detail: isUnknown ? 'it has no DNS record' : 'port 80 does not answer',
       isCertain: isUnknown && !hasProxy,

@@ -9,6 +9,8 @@ export type Trial = {
   readonly failedShares?: Readonly<Record<string, number>>;
   /** The last time at which something else was wrong, such as a node or the database. */
   readonly disturbedMs?: number;
+  /** When the databases outside the cluster last accepted the leader's connection; 0 once one of them has not. */
+  readonly reachedMs?: number;
 };
 
 export const usualTrialMs: number = 5 * 60_000;

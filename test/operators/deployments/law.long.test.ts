@@ -28,4 +28,5 @@ test.for([80714, 80874])(
 test.for([
   ['the restart of a database with new settings undoes nothing', 100092],
   ['a container on trial stays on its node, which has its last lines', 100320],
+  ['crashes while a database outside the cluster is down undo nothing', 195],
 ] as const)('%s', { timeout: 600_000 }, ([, seed]) => expectToPass(1, seed));

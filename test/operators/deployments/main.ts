@@ -12,6 +12,7 @@ if (![count, first].every((one) => Number.isSafeInteger(one) && one > 0)) {
 
 await useStandIns([
   [/\/src\/actions\/\S+ \S+\/(own-proxy|access-log)\.ts$/, import.meta.resolve('./proxy.ts')],
+  [/\/src\/manager\/trials\.ts \S+\/outside-hosts\.ts$/, import.meta.resolve('./outside.ts')],
 ]);
 for (const name of ['first-visit', 'maintenance', 'routes'])
   await import(`../../../src/actions/ingress/${name}.ts`);

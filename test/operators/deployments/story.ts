@@ -46,6 +46,8 @@ export type TrialStory = {
   readonly faultMs: number;
   /** What even a good web server does without its database. */
   readonly withoutDatabase: (typeof flaws)[number];
+  /** The web server also uses a database outside the cluster, and that is the one that gets stopped. */
+  readonly hasOutsideDatabase: boolean;
 };
 
 export type Story = {
@@ -102,6 +104,7 @@ function trialOf(random: Random): TrialStory {
     faultAfterMs: between(random, 1_500, 14_000),
     faultMs: pick(random, [3_000, 15_000, 45_000]),
     withoutDatabase: flaw === 'none' ? pick(random, flaws) : flaw,
+    hasOutsideDatabase: random.float() < 0.4,
   };
 }
 

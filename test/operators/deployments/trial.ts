@@ -1,13 +1,14 @@
 import { summarizeRevisions, deploymentDetails } from '../../../src/cluster/decide/rollback.ts';
 import { isUp } from '../../../src/model/container.ts';
 import type { Notification } from '../../../src/model/problems/notifications.ts';
+import { outsideDatabase } from './outside.ts';
 import { requests } from './proxy.ts';
 import { serviceOf, type Stage } from './stage.ts';
 import { goodVersion, type TrialStory } from './story.ts';
 
 // The end of each story: a version on trial. A bad one has to be taken back, and a good one has to stay.
 
-const more = { web: { 'x-ingress': [{ host: 'shop.test', port: 80, tls: 'off' }] } };
+const route = { 'x-ingress': [{ host: 'shop.test', port: 80, tls: 'off' }] };
 /** After the end of a fault. */
 const watchedMs = 65_000;
 
@@ -19,6 +20,11 @@ export async function playTrial(
 ): Promise<string> {
   const { world } = stage;
   const { flaw, afterMs, fault, hasNewKey } = story;
+  const environment = {
+    KEY: '${KEY}',
+    ...(story.hasOutsideDatabase && { DATABASE_URL: outsideDatabase.url }),
+  };
+  const more = { web: { ...route, environment } };
   const deploy = async (web: object, flag: string): Promise<number> => {
     const version = stage.write({ ...goodVersion, web: { ...goodVersion.web, ...web } }, more);
     const { outcome, output } = await stage.run(`compose -f compose.yaml up ${flag}`);
@@ -34,7 +40,8 @@ export async function playTrial(
   await deploy(programs[flaw] ?? {}, '--trial 5m');
   const [beganMs, { number }] = [world.nowMs, newestOf(stage)];
   messages();
-  await world.pass(story.faultAfterMs);
+  // A short outage outside the cluster leaves no trace, so the version has to serve three requests before it.
+  await world.pass(Math.max(story.faultAfterMs, story.hasOutsideDatabase ? 4_000 : 0));
   await site.cause(fault);
   const versionOf = (): string =>
     [...new Set(site.containers('web').map((one) => one.labels['version']))].join();
@@ -52,6 +59,8 @@ export async function playTrial(
   );
   if (isToReturn ? !isBack() : isBack() || (flaw === 'none' && hasFailed))
     world.fail('trial', `web runs version ${versionOf()} after ${JSON.stringify(story)}`);
+  if (outsideDatabase.connections > 10)
+    world.fail('trial', `${outsideDatabase.connections} connections to the outside database`);
   world.count(isToReturn ? 'taken back' : 'stayed');
   if (!isToReturn || world.failure !== null) return 'stays';
   await world.pass(12_000);
@@ -95,6 +104,7 @@ class Site {
   constructor(stage: Stage, story: TrialStory, version: number) {
     [this.#stage, this.#story, this.#version] = [stage, story, version];
     requests.length = 0;
+    Object.assign(outsideDatabase, { isDown: false, connections: 0 });
     this.#tick();
   }
 
@@ -112,7 +122,11 @@ class Site {
     const during = async (begin: () => unknown, end: () => unknown): Promise<void> => {
       this.#hasFault = true;
       await begin();
-      await stage.world.pass(this.#story.faultMs);
+      const { faultMs, hasOutsideDatabase, withoutDatabase } = this.#story;
+      // Nothing tells a bad version from one that hangs for good after an outage that the leader has missed.
+      await stage.world.pass(
+        Math.max(faultMs, hasOutsideDatabase && withoutDatabase === 'hangs' ? 15_000 : 0),
+      );
       await end();
     };
     const run = (line: string) => async () => {
@@ -122,7 +136,13 @@ class Site {
     };
     const faults: Record<typeof fault, () => unknown> = {
       none: () => undefined,
-      'stopped database': () => during(run('compose -p shop stop db'), run('compose -p shop start db')),
+      'stopped database': () =>
+        this.#story.hasOutsideDatabase
+          ? during(
+              () => (outsideDatabase.isDown = true),
+              () => (outsideDatabase.isDown = false),
+            )
+          : during(run('compose -p shop stop db'), run('compose -p shop start db')),
       'crashed database': () =>
         during(
           () => db.machine.engine.exit(db.id, 137),
@@ -148,7 +168,7 @@ class Site {
   #tick(): void {
     const stage = this.#stage;
     const { flaw, withoutDatabase } = this.#story;
-    const isAlone = this.#hasFault && this.containers('db').length === 0;
+    const isAlone = outsideDatabase.isDown || (this.#hasFault && this.containers('db').length === 0);
     for (const { machine, id, pid } of isAlone ? this.containers('web') : []) {
       if (withoutDatabase === 'crashes') machine.engine.exit(id, 1);
       else if (withoutDatabase === 'hangs') machine.engine.setHealth(id, 'unhealthy');
