@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach } from 'vitest';
 import { daemonLogs } from '../daemon-logs.ts';
@@ -9,9 +9,12 @@ const keptDir = join(import.meta.dirname, '..', '..', '.cache', 'test-logs');
 afterEach(({ task }) => {
   if (task.result?.state !== 'fail') return;
   const dir = join(keptDir, task.file.name, task.name.replaceAll(/\W+/g, '-').slice(0, 80));
+  mkdirSync(dir, { recursive: true });
+  // Vitest only prints the errors when the whole run has ended.
+  const errors = (task.result.errors ?? []).flatMap((one) => [one.stack ?? one.message, one.diff ?? '']);
+  writeFileSync(join(dir, 'errors.txt'), errors.join('\n'));
   for (const [name, pathOf] of daemonLogs) {
     if (!existsSync(pathOf())) continue;
-    mkdirSync(dir, { recursive: true });
     copyFileSync(pathOf(), join(dir, `${name}.log`));
   }
 });
