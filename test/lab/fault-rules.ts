@@ -1,6 +1,6 @@
 import type { Problem, Span, StatusSample, Timeline, Visit } from './fault-timeline.ts';
 
-// The rules by which `make lab-faults` judges a timeline. docs/internals/development.md explains them.
+// The rules by which `make lab-faults` judges a timeline. test/lab/README.md explains them.
 
 /** `unused`: the case that the rule is about has not occurred. */
 export type Verdict = { readonly result: 'kept' | 'broken' | 'unused'; readonly note?: string };
