@@ -30,7 +30,7 @@ export function casesRoot(): string {
   return process.env['CASES'] ?? new URL('../../../shared/conformance', import.meta.url).pathname;
 }
 
-/** The sets that tests read, by their path below `casesRoot`. docs/internals/development.md describes them. */
+/** The sets that tests read, by their path below `casesRoot`. test/conformance/README.md describes them. */
 export const caseSets = [
   'build/builds',
   'build/leaf',

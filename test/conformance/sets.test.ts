@@ -11,7 +11,7 @@ test.for(caseSets)('the recorded cases %s are there', (set, { skip }) => {
   expect(statSync(path).isFile() ? [path] : walk(path)).not.toEqual([]);
 });
 
-test('docs/internals/development.md describes every set', () => {
-  const page = readFileSync(join(root, 'docs/internals/development.md'), 'utf8');
+test('test/conformance/README.md describes every set', () => {
+  const page = readFileSync(join(root, 'test/conformance/README.md'), 'utf8');
   expect(caseSets.filter((set) => !page.includes(`\`${set}\``))).toEqual([]);
 });

@@ -25,7 +25,7 @@ function current(): Described {
 
 test('nodes understand those of the last release: new keys are optional, and none has gone', () => {
   if (process.env['RELEASE'] === 'write') writeFileSync(record, `${textOf(current())}\n`);
-  // If this fails: docs/internals/development.md, "Versions in one cluster".
+  // If this fails: test/releases/README.md, "Messages between nodes".
   expect(differences(parseDescribed(readFileSync(record, 'utf8')), current())).toEqual([]);
 });
 

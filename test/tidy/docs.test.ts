@@ -11,10 +11,10 @@ import { mayImport, root, sourceFiles, walk } from './rooms.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-/** All documentation: at the top level, in docs, in the rooms, and in the examples. */
+/** All documentation: at the top level, in docs, in the rooms, in the examples, and beside the tests. */
 const pages = [
   ...readdirSync(root).filter((name) => name.endsWith('.md')),
-  ...['docs', 'src', 'examples'].flatMap((dir) =>
+  ...['docs', 'src', 'examples', 'test'].flatMap((dir) =>
     walk(join(root, dir))
       .filter((path) => path.endsWith('.md'))
       .map((path) => relative(root, path)),
@@ -127,11 +127,11 @@ describe('links and paths', () => {
 
   test('docs/README.md lists every page of the manual', () => {
     const index = read('docs/README.md');
-    // docs/architecture.md only points to the internals, and the decisions have an index of their own.
+    // The decisions have an index of their own.
     const names = pages
       .filter((page) => page.startsWith('docs/') && !page.includes('/decisions/'))
       .map((page) => relative('docs', page))
-      .filter((name) => name !== 'README.md' && name !== 'architecture.md');
+      .filter((name) => name !== 'README.md');
     expect(names.filter((name) => !index.includes(`](${name})`))).toEqual([]);
   });
 
