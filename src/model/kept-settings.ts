@@ -43,6 +43,18 @@ export function withKeptSettings<Value extends object>(change: Change<Value>): V
   return result as Value;
 }
 
+/** Writes each setting's value to its path in `object`. The caller answers for the types of the values. */
+export function withSettings<Value extends object>(
+  object: Value,
+  settings: Settings,
+  valueOf: (name: string) => unknown,
+): Value {
+  let result: unknown = object;
+  for (const [name, path] of Object.entries(settings))
+    result = withValue(result, path.split('.'), valueOf(name));
+  return result as Value;
+}
+
 function checkReset({ settings, given, reset = [] }: Change<object>): void {
   for (const name of reset.filter((one) => one !== allSettings)) {
     const path = Object.hasOwn(settings, name) ? settings[name] : undefined;

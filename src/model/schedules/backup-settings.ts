@@ -3,19 +3,29 @@ import type { BackupPlan } from './schedules.ts';
 
 export const keepUsual = 7;
 
-export const backupSettings: Settings = Object.fromEntries([
+type Kind = BackupPlan['source']['kind'];
+
+/** The settings of a schedule: each one's flag, its path in the plan, and the sources that take it if not all do. */
+const rows: readonly (readonly [flag: string, path: string, kinds?: readonly Kind[]])[] = [
   ['timezone', 'timezone'],
   ['skip-missed', 'skipsMissed'],
-  ['skip-read-back', 'skipsReadBack'],
+  ['skip-read-back', 'skipsReadBack', ['application', 'volume', 'store-snapshot']],
   ['skip-weekly', 'skipsWeekly'],
-  ['rehearse', 'source.rehearsal'],
-  ['check', 'source.rehearsal.check'],
-  ['all-images', 'source.hasAllImages'],
-  ['stop', 'source.isToStop'],
-  ['max-pause', 'source.maxPauseMs'],
-  ['dump', 'source.command'],
-  ['container', 'source.container'],
-]);
+  ['rehearse', 'source.rehearsal', ['application']],
+  ['check', 'source.rehearsal.check', ['application']],
+  ['all-images', 'source.hasAllImages', ['application']],
+  ['stop', 'source.isToStop', ['application', 'volume']],
+  ['max-pause', 'source.maxPauseMs', ['application', 'volume']],
+  ['dump', 'source.command', ['volume']],
+  ['container', 'source.container', ['volume']],
+];
+
+export const backupSettings: Settings = Object.fromEntries(rows.map(([flag, path]) => [flag, path]));
+
+/** The flags of the settings that this kind of source doesn't take. */
+export function settingsRefusedBy(kind: Kind): string[] {
+  return rows.flatMap(([flag, , kinds]) => (kinds?.includes(kind) === false ? flag : []));
+}
 
 /** `application shop`, `volume shop_data`, `store` */
 export function subjectOf(source: BackupPlan['source']): string {

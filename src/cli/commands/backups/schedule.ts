@@ -1,7 +1,11 @@
 import { listBackupSchedules, putBackupSchedule } from '../../../api/schedules.ts';
 import { absolutePath } from '../../../base/absolute-path.ts';
-import { allSettings } from '../../../model/kept-settings.ts';
-import { backupSettings, keepUsual } from '../../../model/schedules/backup-settings.ts';
+import { allSettings, withSettings } from '../../../model/kept-settings.ts';
+import {
+  backupSettings,
+  keepUsual,
+  settingsRefusedBy,
+} from '../../../model/schedules/backup-settings.ts';
 import { type BackupPlan, keepAll, type RehearsalPlan } from '../../../model/schedules/schedules.ts';
 import { text, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
@@ -15,7 +19,7 @@ import { listProjects } from '../../../api/projects.ts';
 
 type Source = BackupPlan['source'];
 
-const subjectFlags = ['application', 'volume', 'store-snapshot', 'store'];
+const subjectFlags = ['application', 'volume', 'store-snapshot', 'store'] as const;
 
 const nightly = '0 3 * * *';
 
@@ -63,6 +67,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const hasSubject = flagsAmong(options, subjectFlags).length > 0;
   // A mistake in the flags is reported without a daemon.
   const named = hasSubject ? await sourceOf(options, context) : null;
+  const values = settingValuesOf(options);
   const client = await context.daemon();
   const present = (await client.call(listBackupSchedules, {})).find((one) => one.name === name);
   const subject =
@@ -77,15 +82,9 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const reset = resetsOf(options, backupSettings);
   if (keep !== undefined && reset.includes('keep')) throw usage('--keep contradicts --reset keep');
   const isKeepReset = reset.includes('keep') || reset.includes(allSettings);
-  const plan: BackupPlan = {
-    cron: cron ?? nightly,
-    ...given(options, { timezone: 'timezone' }),
-    keep: keep ?? (isKeepReset ? undefined : present?.keep) ?? keepUsual,
-    ...(options['skipMissed'] === true && { skipsMissed: true }),
-    ...(options['skipReadBack'] === true && { skipsReadBack: true }),
-    ...(options['skipWeekly'] === true && { skipsWeekly: true }),
-    source,
-  };
+  const count = keep ?? (isKeepReset ? undefined : present?.keep) ?? keepUsual;
+  const required: BackupPlan = { cron: cron ?? nightly, keep: count, source };
+  const plan = withSettings(required, backupSettings, (flag) => values[optionKeyOf(flag)]);
   const { storage } = given(options, { storage: 'storage' });
   const isToSave = storage !== undefined && flagsAmong(options, ['repo', 'password-file']).length > 0;
   if (isToSave) await saveStorage(context, storage, options);
@@ -101,7 +100,8 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
     );
-  if (present === undefined && storage !== undefined) await context.err.write(nextSteps(name, source));
+  if (present === undefined && storage !== undefined)
+    await context.err.write(nextSteps(name, plan.source));
 }
 
 /** The flag for the application of the directory, if that is deployed. */
@@ -132,47 +132,45 @@ function subjectOptions(source: Source | undefined): Parsed['options'] {
   return source.kind === 'store-snapshot' ? { storeSnapshot: true } : { [source.kind]: source.name };
 }
 
-function flagsAmong(options: Parsed['options'], flags: readonly string[]): string[] {
+function flagsAmong<Flag extends string>(options: Parsed['options'], flags: readonly Flag[]): Flag[] {
   return flags.filter((one) => options[optionKeyOf(one)] !== undefined);
 }
 
 async function sourceOf(options: Parsed['options'], context: CliContext): Promise<Source> {
-  const among = (...flags: readonly string[]): string[] => flagsAmong(options, flags);
-  const [subject, other] = among(...subjectFlags);
+  const [subject, other] = flagsAmong(options, subjectFlags);
   if (subject === undefined || other !== undefined)
     throw usage('give one of --application NAME, --volume NAME, --store-snapshot and --store DIR');
-  const { name } = given(options, { name: subject });
-  const [misplaced] = [
-    ...(subject === 'volume' ? [] : among('dump', 'container')),
-    ...(subject === 'application' ? [] : among('rehearse', 'check', 'all-images')),
-    ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
-    ...(subject === 'store' ? among('storage', 'repo', 'password-file', 'init', 'skip-read-back') : []),
-  ];
-  if (misplaced === 'dump' && subject === 'application')
+  const { name = '' } = given(options, { name: subject });
+  const [misplaced] = flagsAmong(options, [
+    ...settingsRefusedBy(subject),
+    ...(subject === 'store' ? ['storage', 'repo', 'password-file', 'init'] : []),
+  ]);
+  if (options['dump'] !== undefined && subject === 'application')
     throw usage(
       '--dump does not apply to --application; in the compose file, give the volume `x-backup: ' +
         'postgres`, `mariadb` or `{dump: …, load: …}`',
     );
   if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
-  if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };
+  if (subject === 'store') return { kind: 'store', dir: absolutePath(name, context.cwd) };
   const repository = options['storage'] === undefined ? await variablesOf(options, context) : {};
-  if (name === undefined) return { kind: 'store-snapshot', repository };
-  const common = { name, repository, ...pauseOf(options) };
-  return subject === 'application'
-    ? {
-        kind: 'application',
-        ...common,
-        ...rehearsalOf(options),
-        ...(options['allImages'] === true && { hasAllImages: true }),
-      }
-    : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
+  return subject === 'store-snapshot'
+    ? { kind: subject, repository }
+    : { kind: subject, name, repository };
 }
 
-function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: RehearsalPlan } {
+/** The options, with each setting in the form that the plan stores. A switch needs no parsing. */
+function settingValuesOf(options: Parsed['options']): Readonly<Record<string, unknown>> {
+  const texts = given(options, { timezone: 'timezone', dump: 'dump', container: 'container' });
+  const check = checkOf(options);
+  const rehearse = check !== undefined || options['rehearse'] === true ? {} : undefined;
+  return { ...options, ...texts, check, rehearse, maxPause: pauseOf(options).maxPauseMs };
+}
+
+function checkOf(options: Parsed['options']): RehearsalPlan['check'] {
   const { check } = given(options, { check: 'check' });
-  if (check === undefined) return options['rehearse'] === true ? { rehearsal: {} } : {};
+  if (check === undefined) return undefined;
   const [, service, command] = /^([\w.-]+):\s*(\S.*)$/s.exec(check) ?? [];
   if (service === undefined || command === undefined)
     throw usage("--check takes a service and a shell command, such as 'db: test -s /data/db'");
-  return { rehearsal: { check: { service, command } } };
+  return { service, command };
 }
