@@ -76,7 +76,7 @@ export async function* deployLoaded(
       { ...options, client },
     );
     const kept = yield* withSource(prepared, loaded, options.isStack === true);
-    const known = await withKnownLists(kept, { ...options, client });
+    const known = await withKnownLists(kept, prepared.placing);
     yield* send({ ...prepared, deployment: known }, options, client);
   } catch (error) {
     throw locatedError(error, loaded.files);

@@ -57,17 +57,21 @@ export async function planWithLogins(
   return client.call(planProject, { project, body: { deployment } }, signal);
 }
 
+/** Asks whether the daemon and all nodes have the feature `placedFiles`. null: the leader is 0.5.0 or older. */
+export async function placesFiles(project: string, { client, signal }: Access): Promise<boolean | null> {
+  const placing = await client.call(inspectFilePlacing, { project }, signal).catch(nullIfUnknown);
+  return placing?.isSupported ?? null;
+}
+
 /** Leaves out the lists of mounted files for a leader up to 0.5.0, which would refuse them. */
 export async function withKnownLists(
   deployment: Deployment,
-  { client, signal }: Pick<Access, 'client' | 'signal'>,
+  placing: () => Promise<boolean | null>,
 ): Promise<Deployment> {
   if (deployment.loadedFrom === undefined) return deployment;
   const { inPlace, inWritable, ...loadedFrom } = deployment.loadedFrom;
   if ((inPlace ?? inWritable) === undefined) return deployment;
-  const project = deployment.project.name;
-  const placing = await client.call(inspectFilePlacing, { project }, signal).catch(nullIfUnknown);
-  return placing === null ? { ...deployment, loadedFrom } : deployment;
+  return (await placing()) === null ? { ...deployment, loadedFrom } : deployment;
 }
 
 /** For a call that an older daemon doesn't have. */

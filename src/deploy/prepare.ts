@@ -15,7 +15,7 @@ import type { Variable } from '../model/revisions/variables.ts';
 import type { Redeployed } from './revisions/redeploy.ts';
 import { hasPaths } from './revisions/keep-source.ts';
 import type { Delivery } from './mounts/delivery.ts';
-import { planWithLogins } from './older-leader.ts';
+import { placesFiles, planWithLogins } from './older-leader.ts';
 import { refuseOnWindows } from '../os/desktop/windows.ts';
 import { isRelativeBind } from '../model/data/mount-kinds.ts';
 
@@ -36,6 +36,8 @@ export type Prepared = {
   readonly logins: () => Promise<readonly RegistryLogin[] | undefined>;
   readonly travelling: Delivery['travelling'];
   readonly notes: Delivery['notes'];
+  /** The answer of `placesFiles`. The leader is asked at most once. */
+  readonly placing: () => Promise<boolean | null>;
   /** Uploads large files. With an older node in the cluster, it sends those of writable paths, which changes them. */
   readonly sendFiles: () => Reporting;
 };
@@ -53,6 +55,8 @@ export async function* prepare(
   // Most deployments are the same on one node and on several, and don't have to ask.
   let asked: Promise<boolean> | undefined;
   const isCluster = (): Promise<boolean> => (asked ??= hasOtherNodes(client));
+  let placed: Promise<boolean | null> | undefined;
+  const placing: Prepared['placing'] = () => (placed ??= placesFiles(project.name, access));
   const isConfined = isOfDeployer(loaded);
   const selected = selectedServices(project, { services, withDependencies: !noDeps });
   const { revision, texts } = loaded.source;
@@ -76,9 +80,7 @@ export async function* prepare(
       : null;
   const isFromDisk = revision === undefined && texts === undefined;
   const isPlaced =
-    delivery !== null &&
-    (isFromDisk || texts !== undefined) &&
-    (await delivery.placesFiles(project.name, access));
+    delivery !== null && (isFromDisk || texts !== undefined) && (await placing()) === true;
   const located =
     delivery !== null && isFromDisk && isPlaced && way === 'remote'
       ? await delivery.asRemote(loaded)
@@ -178,6 +180,7 @@ export async function* prepare(
     logins,
     travelling,
     notes,
+    placing,
     async *sendFiles() {
       if (!isSending) return;
       const { sendOffers, uploadContents } = await import('./mounts/sending.ts');

@@ -1,5 +1,4 @@
 import { relative } from 'node:path';
-import { inspectFilePlacing } from '../../api/project-files.ts';
 import { limits } from '../../base/limits.ts';
 import { fillKey } from '../../model/data/file-keys.ts';
 import { sourcesOf } from '../../model/data/mount-kinds.ts';
@@ -8,7 +7,6 @@ import { hasFiles } from '../../model/data/sent-files.ts';
 import type { PlannedFiles } from '../../model/plan.ts';
 import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
 import { pathExistsSync } from '../../os/sync-files.ts';
-import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { type Files, Packer, tooLarge } from './copies.ts';
@@ -27,7 +25,6 @@ import { type Delivered, warnOfNewSights, withWrittenBelow } from './shared-belo
 import { typedEntries } from './typed-files.ts';
 import { without } from './withheld.ts';
 import { type Listing, listWritable, offerOf, packWritable } from './writable-paths.ts';
-import { nullIfUnknown } from '../older-leader.ts';
 
 export type Delivery = Delivered & {
   readonly files: Files;
@@ -38,14 +35,6 @@ export type Delivery = Delivered & {
   /** For a plan: the files that writable paths are going to get, and those of a laptop's copies. */
   readonly travelling: readonly PlannedFiles[];
 };
-
-/** Whether the daemon and all nodes have the feature `placedFiles`. */
-export async function placesFiles(project: string, { client, signal }: Access): Promise<boolean> {
-  return (
-    (await client.call(inspectFilePlacing, { project }, signal).catch(nullIfUnknown))?.isSupported ===
-    true
-  );
-}
 
 /**
  * Marks a project as being on another machine. As for a push, its directory is the checkout that has its compose file.

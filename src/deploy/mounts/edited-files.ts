@@ -17,7 +17,8 @@ import { loadProject } from '../load-project.ts';
 import { isLaptopWay } from '../other-nodes.ts';
 import { fromRevision } from '../revisions/from-revision.ts';
 import { tooLarge } from './copies.ts';
-import { placesFiles, prepareDelivery } from './delivery.ts';
+import { placesFiles } from '../older-leader.ts';
+import { prepareDelivery } from './delivery.ts';
 import { type Mounting, mountsOf } from './project-mounts.ts';
 import { type Answer, compare, entriesAt, sendOffers, withContents } from './sending.ts';
 import { databaseDirsOf, screen, without } from './withheld.ts';
@@ -67,7 +68,7 @@ export async function* bringEditedFiles(
     names,
     access,
     isLaptop,
-    isPlaced: await placesFiles(projectName, access),
+    isPlaced: (await placesFiles(projectName, access)) === true,
     isLenient: true,
   });
   if (!caller.isDryRun) yield* sendOffers(deployment, offers, access);
