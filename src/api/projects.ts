@@ -95,7 +95,8 @@ const revision = named(
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
     'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
     '`upload`: `flotilla deploy` has sent that `commit`, uncommitted `changes` to it, or a `directory` without Git. ' +
-    '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. `dataRestores`: later restores of its data. ' +
+    '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. ' +
+    '`dataRestores`: later restores of its data. ' +
     '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision. ' +
     '`hasNewCode` and `newSettings` compare it with the last revision that has run before it.',
   object({

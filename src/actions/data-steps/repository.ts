@@ -33,7 +33,8 @@ export function checkInput({
   if (place === '')
     throw backupFailure(
       'no repository was given',
-      'use --storage or --repo, or set RESTIC_REPOSITORY; to add a storage: flotilla backup storage add NAME --repo REPOSITORY --init',
+      'use --storage or --repo, or set RESTIC_REPOSITORY; ' +
+        'to add a storage: flotilla backup storage add NAME --repo REPOSITORY --init',
       {
         flag: '--repo',
       },
