@@ -31,7 +31,7 @@ import { ownershipOfNew } from './access/owners.ts';
 import { inUseHint } from '../cluster/decide/members/member-volumes.ts';
 import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
 import { isToSetAside } from '../cluster/decide/locations/set-aside.ts';
-import { servicesUsing, userNames } from '../cluster/decide/users.ts';
+import { hasUsers } from '../cluster/decide/users.ts';
 
 export const volumeActions: readonly Action[] = [
   action(listVolumes, async (context) =>
@@ -168,7 +168,7 @@ function isInUse({ engine, queries }: Context, name: string): boolean {
   const record = recordOf(queries, name);
   return (
     engine.volumes.usersOf(name).length > 0 ||
-    (record !== undefined && userNames(servicesUsing(queries.view(), 'volumes', record.id)) !== '')
+    (record !== undefined && hasUsers(queries.view(), 'volumes', record.id))
   );
 }
 

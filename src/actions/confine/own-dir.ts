@@ -27,7 +27,7 @@ export function staysInPlace(holdings: Holdings, projectName: string): (path: st
         data.flatMap((one) => (one.projectName === projectName ? one.source : [])),
       ),
   );
-  const mounted = [...new Set(holdings.queries.services(projectName).flatMap(pathsInPlace))];
+  const mounted = pathsInPlace(holdings.queries.services(projectName));
   return (value) =>
     withData.has(value) || mounted.includes(value) || isPermitted(permits, { kind: 'path-ro', value });
 }

@@ -11,7 +11,7 @@ import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { ask } from './backup-steps.ts';
 import { anyReplica } from '../../model/backups/manifest.ts';
-import { servicesUsing, userNames } from '../../cluster/decide/users.ts';
+import { hasUsers } from '../../cluster/decide/users.ts';
 import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 
 type Found = Pick<ClusterVolume, 'name' | 'labels' | 'isInUse' | 'isKept' | 'sizeBytes'> & {
@@ -63,7 +63,7 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
       labels,
       nodeId,
       sizeBytes: null,
-      isInUse: userNames(servicesUsing(queries.view(), 'volumes', id)) !== '',
+      isInUse: hasUsers(queries.view(), 'volumes', id),
     }));
   const backups = queries
     .records(lastBackupRecords)

@@ -25,7 +25,7 @@ import { networkOverlaps } from './network-overlaps.ts';
 import { findAnywhere } from '../containers/summaries.ts';
 import { exitReported } from '../containers/watch-container.ts';
 import { ownershipOfNew } from '../access/owners.ts';
-import { servicesUsing, userNames } from '../../cluster/decide/users.ts';
+import { hasUsers } from '../../cluster/decide/users.ts';
 
 type ShownNetwork = Omit<
   NetworkObject,
@@ -185,10 +185,7 @@ function driverOf({ blocks, driver }: Pick<NetworkObject, 'blocks' | 'driver'>):
 }
 
 function isInUse(queries: Queries, { id }: Pick<NetworkObject, 'id'>): boolean {
-  return (
-    userNames(servicesUsing(queries.view(), 'networks', id)) !== '' ||
-    attachedTasks(queries, id).length > 0
-  );
+  return hasUsers(queries.view(), 'networks', id) || attachedTasks(queries, id).length > 0;
 }
 
 /** Without removed containers, which the store knows for a moment after `rm` has returned. */

@@ -32,7 +32,7 @@ export async function sameInPlaceOf(
   // A deployer must not get a container that mounts a path of the host.
   if (nodeId === undefined || isConfined === true || Object.keys(files).length === 0) return [];
   const same: string[] = [];
-  for (const path of [...new Set(queries.services(project.name).flatMap(pathsInPlace))].filter((one) =>
+  for (const path of pathsInPlace(queries.services(project.name)).filter((one) =>
     Object.hasOwn(files, one),
   )) {
     const found = await unlessRefused(node(nodeId).call(digestPathOnNode, { body: { path } }, signal));

@@ -23,7 +23,7 @@ export async function refuseLeftFiles(
   );
   const unlisted = [...projectNames].flatMap((name) => {
     const dirs = projectDirsOf(queries.get('project', name) ?? { workingDir: '' });
-    return [...new Set(queries.services(name).flatMap(unlistedPaths))].filter((path) =>
+    return unlistedPaths(queries.services(name)).filter((path) =>
       dirs.some((dir) => isWithin(dir, path)),
     );
   });

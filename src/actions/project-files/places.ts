@@ -72,7 +72,7 @@ export async function placesOf(
     ? staysInPlace(context, project)
     : await withFilesOnNode(
         context,
-        { paths: unused, mounted: [...new Set(queries.services(project).flatMap(pathsInPlace))] },
+        { paths: unused, mounted: pathsInPlace(queries.services(project)) },
         caller,
       );
   return { ownDir, dirs: [...new Set(dirs)], used, stays };

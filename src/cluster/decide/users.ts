@@ -20,6 +20,10 @@ export function servicesUsing(view: View, kind: Kind, id: string): ServiceObject
   );
 }
 
+export function hasUsers(view: View, kind: Kind, id: string): boolean {
+  return servicesUsing(view, kind, id).length > 0;
+}
+
 function refersTo(view: View, service: ServiceObject, kind: Kind, id: string): boolean {
   if ((kind === 'networks' || kind === 'volumes') && isVacant(service)) return false;
   // `network connect` only changes the container.

@@ -32,16 +32,22 @@ export function withoutSeeds(refs: ServiceRefs): ServiceRefs {
   return kept.length === all.length ? refs : { ...refs, configs: Object.fromEntries(kept) };
 }
 
-/** The paths that a service mounts where they are on its node. */
-export function pathsInPlace({ spec, refs }: Definition): string[] {
-  return (spec.volumes ?? []).flatMap((one) =>
-    pathOf(one) !== null && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
+/** The paths that these services mount where they are on their nodes, each path once. */
+export function pathsInPlace(versions: readonly Definition[]): string[] {
+  const paths = versions.flatMap(({ spec, refs }) =>
+    (spec.volumes ?? []).flatMap((one) =>
+      pathOf(one) !== null && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
+    ),
   );
+  return [...new Set(paths)];
 }
 
-/** The paths that a version mounts in place, and for which it has no list of files. */
-export function unlistedPaths(version: Definition): string[] {
-  return pathsInPlace(version).filter((path) => !hasFilesOf(version.refs, fillKey(path)));
+/** The paths that one of these versions mounts in place without a list of their files, each path once. */
+export function unlistedPaths(versions: readonly Definition[]): string[] {
+  const paths = versions.flatMap((one) =>
+    pathsInPlace([one]).filter((path) => !hasFilesOf(one.refs, fillKey(path))),
+  );
+  return [...new Set(paths)];
 }
 
 /** Whether the files that this mount refers to are deployed with the service. */

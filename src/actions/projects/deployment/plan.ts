@@ -114,9 +114,7 @@ async function unlistedChangesOf(
 ): Promise<UnlistedChange[]> {
   // A check before a build has no contents.
   const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
-  const paths = [
-    ...new Set(context.queries.services(deployment.project.name).flatMap(unlistedPaths)),
-  ].filter(isListed);
+  const paths = unlistedPaths(context.queries.services(deployment.project.name)).filter(isListed);
   if (paths.length === 0) return [];
   const { findChanges } = await import('../../project-files/unlisted.ts');
   return findChanges(context, deployment, { paths, signal });

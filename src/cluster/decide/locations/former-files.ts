@@ -21,7 +21,7 @@ export type FormerFiles = Archive;
  */
 export function decideFormerFiles(view: View, files: FormerFiles, idGenerator: IdGenerator): Change[] {
   const { projectName, path } = files;
-  const lacksList = (one: ServiceVersion): boolean => unlistedPaths(one).includes(path);
+  const lacksList = (one: ServiceVersion): boolean => unlistedPaths([one]).includes(path);
   const services = servicesOfProject(view, projectName).filter(lacksList);
   if (services.length === 0) return [];
   const parts = partObjects({ ...files, path: fillKey(path) }, idGenerator);

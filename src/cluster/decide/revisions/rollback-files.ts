@@ -22,9 +22,9 @@ import { copiedFilesOf, sourceOfRevision } from './kept-source.ts';
 export function filesAfterMove(view: View, revision: RevisionObject): NonNullable<Deployment['files']> {
   const { projectName } = revision;
   const versions = versionsOf(view, revision);
-  const paths = Object.values(versions)
-    .flatMap(unlistedPaths)
-    .filter((path) => !isInData(view, { projectName, path }));
+  const paths = unlistedPaths(Object.values(versions)).filter(
+    (path) => !isInData(view, { projectName, path }),
+  );
   if (paths.length === 0) return {};
   const homeId = get(view, 'project', projectName)?.nodeId;
   const moved = servicesOfProject(view, projectName).filter((service) =>
@@ -53,7 +53,7 @@ export function unkeptFiles(view: View, revision: RevisionObject): UnkeptFiles {
   const versions = Object.values(versionsOf(view, revision));
   const { inPlace = {}, copies = {} } = sourceOfRevision(view, revision) ?? {};
   const brought = filesAfterMove(view, revision);
-  const unlisted = [...new Set(versions.flatMap(unlistedPaths))].filter(
+  const unlisted = unlistedPaths(versions).filter(
     (path) => isProjectPath(view, projectName, path) && !(path in brought && path in copies),
   );
   const isAtHome = (path: string): boolean =>

@@ -48,7 +48,6 @@ export function storedRevision(
     ([key, one]) =>
       [cleanPath(`${source?.workingDir}/${relativePath(revision.workingDir, key)}`), one] as const,
   );
-  const inPlace = versions.flatMap(([, one]) => pathsInPlace(one));
   return {
     number: revision.number,
     newest: revisions[0]?.number ?? 0,
@@ -59,7 +58,7 @@ export function storedRevision(
     source,
     definition: source === null ? definitionOf(view, revision) : undefined,
     mounted: Object.fromEntries([...deployed, ...relocated, ...moved]),
-    inPlace: [...new Set(inPlace)],
+    inPlace: pathsInPlace(versions.map(([, one]) => one)),
     images: Object.fromEntries(
       versions.flatMap(([name, { image }]) => (image ? [[name, image.digest ?? image.id]] : [])),
     ),

@@ -48,7 +48,7 @@ export function versionFor(
     isOnNode
       ? withoutCopies(
           wanted,
-          pathsInPlace(one).filter((path) => sameInPlace.includes(path)),
+          pathsInPlace([one]).filter((path) => sameInPlace.includes(path)),
         )
       : wanted;
   const same = (existing === undefined ? [] : knownVersions(existing)).find(
@@ -56,7 +56,7 @@ export function versionFor(
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
       canUpdateInPlace(one, inPlace(one)) &&
       !unlistedChanges.some(
-        ({ path, names }) => names.length > 0 && unlistedPaths(one).includes(path),
+        ({ path, names }) => names.length > 0 && unlistedPaths([one]).includes(path),
       ) &&
       isSameImage(one, tasks, image),
   );
