@@ -29,27 +29,20 @@ export function isOutsideAddress({ address, family }: LookupAddress): boolean {
   return !barred.check(address, family === 6 ? 'ipv6' : 'ipv4');
 }
 
-export function isUnknownName(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
-}
-
-/** Whether an outside server accepts no connection. A local address or an unknown name belongs to no such server. */
-export async function isServerDown(
+/** Whether a server accepts a connection at one of its outside addresses. Nothing is sent. */
+export async function acceptsConnections(
   { host, port }: { readonly host: string; readonly port: number },
   clock: Clock,
 ): Promise<boolean> {
-  try {
-    const addresses = (await lookup(host, { all: true })).filter(isOutsideAddress);
-    if (addresses.length === 0) return false;
-    using signal = timeout(clock, connectMsMax);
-    const sockets = addresses.map(({ address }) =>
-      connect({ host: address, port }).on('error', () => undefined),
-    );
-    await Promise.any(sockets.map((one) => once(one, 'connect', { signal }))).finally(() => {
-      for (const one of sockets) one.destroy();
-    });
-    return false;
-  } catch (error) {
-    return !isUnknownName(error);
-  }
+  const addresses = (await lookup(host, { all: true }).catch(() => [])).filter(isOutsideAddress);
+  using signal = timeout(clock, connectMsMax);
+  const sockets = addresses.map(({ address }) =>
+    connect({ host: address, port }).on('error', () => undefined),
+  );
+  const isAccepted = await Promise.any(sockets.map((one) => once(one, 'connect', { signal }))).then(
+    () => true,
+    () => false,
+  );
+  for (const one of sockets) one.destroy();
+  return isAccepted;
 }

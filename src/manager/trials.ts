@@ -20,7 +20,7 @@ import {
   supportingServices,
 } from '../cluster/trials/disturbances.ts';
 import { changeRelease, failTrial } from '../cluster/trials/end-trial.ts';
-import { outsideDatabasesOf } from '../cluster/trials/outside-databases.ts';
+import { type Address, outsideDatabasesOf } from '../cluster/trials/outside-databases.ts';
 import {
   type Comparison,
   evidenceOfRequests,
@@ -32,10 +32,10 @@ import { isFinished, runRecords } from '../model/git.ts';
 import type { ClusterProblem } from '../model/problems/problem.ts';
 import type { RouteHistory } from '../model/problems/route-history.ts';
 import { awaitsSettings, type Release } from '../model/revisions/release.ts';
-import { beginningOf, type Trial } from '../model/revisions/trial.ts';
+import { beginningOf, type OutsideDatabase, type Trial } from '../model/revisions/trial.ts';
 import { evidenceLines } from '../model/service-update.ts';
 import type { TaskObject } from '../model/task-object.ts';
-import { isServerDown } from './outside-hosts.ts';
+import { acceptsConnections } from './outside-hosts.ts';
 import type { Records } from './records.ts';
 import type { Controller, Due } from './runner.ts';
 
@@ -87,7 +87,7 @@ export function trialWatcher(parts: TrialParts): Controller<Work> {
   };
 }
 
-/** Stores how many requests have failed before the release, because the proxies forget that after five minutes. */
+/** Stores the state before the release: how many requests have failed, and which outside databases answer. */
 async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
   const isRouted = (one: { readonly projectName: string }): boolean =>
     one.projectName === work.projectName;
@@ -99,7 +99,13 @@ async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
     const own = histories.filter((one) => ids.includes(one.routeId));
     return [service.name, failedShare(own, formerPeriod(view, work), parts.clock.nowMs())] as const;
   });
-  await note(parts, work, { failedShares: Object.fromEntries(shares) });
+  const databases = await Promise.all(
+    outsideDatabasesOf(view, work.release).map((one) => reach(parts, one)),
+  );
+  await note(parts, work, {
+    failedShares: Object.fromEntries(shares),
+    outsideDatabases: databases.filter((one) => one.reachedMs > 0),
+  });
 }
 
 /** The time in which only the former version has served. A bad one before it needs a moment to be taken back. */
@@ -120,10 +126,8 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   const disturbedMs = disturbedMsOf(view, running, { problems, nowMs });
   if (disturbedMs !== undefined && disturbedMs >= (running.trial.disturbedMs ?? 0) + storedEveryMs)
     return note(parts, work, { disturbedMs });
-  // NOTE: a database that answers is asked once for each problem, because MySQL blocks a host that keeps hanging up.
-  const isNew = (one: ClusterProblem): boolean =>
-    one.projectName === projectName && one.sinceMs > (running.trial.reachedMs ?? 0);
-  if (problems.some(isNew) && !(await reachOutsideDatabases(parts, work, running))) return;
+  const beginningsMs = problems.flatMap((one) => (one.projectName === projectName ? one.sinceMs : []));
+  if (!(await checkOutsideDatabases(parts, work, Math.max(0, ...beginningsMs)))) return;
   const period = { recoveredMs: disturbedMs && disturbedMs + recoveryMs, nowMs };
   // The run would overwrite the verdict with its own result.
   const isRunOpen = recordOf(view, runRecords, projectName)?.value.some(
@@ -137,22 +141,25 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   }
 }
 
-/** Connects to the application's outside databases, and stores the result. Returns false if one is down. */
-async function reachOutsideDatabases(
-  parts: TrialParts,
-  work: Work,
-  running: RunningTrial,
-): Promise<boolean> {
-  const { records, clock } = parts;
-  const databases = outsideDatabasesOf(records.read(), running);
-  if (databases.length === 0) return true;
-  const isDown = (await Promise.all(databases.map((one) => isServerDown(one, clock)))).includes(true);
-  await note(
-    parts,
-    work,
-    isDown ? { disturbedMs: clock.nowMs(), reachedMs: 0 } : { reachedMs: clock.nowMs() },
-  );
+/**
+ * Connects to the outside databases that have not answered after this time, and returns false if one is down.
+ * NOTE: MySQL blocks a host that keeps hanging up, so a database that answers is not asked in each round.
+ */
+async function checkOutsideDatabases(parts: TrialParts, work: Work, sinceMs: number): Promise<boolean> {
+  const known = runningTrial(parts.records.read(), work.projectName, 0)?.trial.outsideDatabases ?? [];
+  const due = known.filter((one) => one.reachedMs <= sinceMs);
+  if (due.length === 0) return true;
+  const asked = await Promise.all(due.map((one) => reach(parts, one)));
+  const isDown = asked.some((one) => one.reachedMs === 0);
+  await note(parts, work, {
+    outsideDatabases: [...known.filter((one) => !due.includes(one)), ...asked],
+    ...(isDown && { disturbedMs: parts.clock.nowMs() }),
+  });
   return !isDown;
+}
+
+async function reach({ clock }: TrialParts, address: Address): Promise<OutsideDatabase> {
+  return { ...address, reachedMs: (await acceptsConnections(address, clock)) ? clock.nowMs() : 0 };
 }
 
 type Case = { readonly work: Work; readonly running: RunningTrial; readonly problem: ClusterProblem };
@@ -194,7 +201,7 @@ async function convict(
   const before = records.read();
   for (const other of supportingServices(before, running).flatMap((one) => containersOf(before, one)))
     if (await parts.isAiling(other, signal)) return note(parts, work, { disturbedMs: clock.nowMs() });
-  if (!(await reachOutsideDatabases(parts, work, running))) return;
+  if (!(await checkOutsideDatabases(parts, work, clock.nowMs()))) return;
   const kept = problem.subject.type === 'service' ? task?.status.evidence : undefined;
   const output =
     task === undefined

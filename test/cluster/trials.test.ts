@@ -126,7 +126,7 @@ test.for([
   ['a hang', [hung], undefined, 'web-1 has become unhealthy'],
   ['one crash of each', [container([70]), container([71]), container([72])], undefined, undefined],
   ['an old crash, and two just now', [container([40, 99, 100])], undefined, undefined],
-  ['crashes that are over', [container([70, 71, 73], { startedMs: 74_000 })], undefined, undefined],
+  ['crashes that are over', [container([10, 75, 80], { startedMs: 81_000 })], undefined, undefined],
   ['crashes in a disturbance', [container([40, 50, 60, 90])], 65_000, undefined],
   ['a hang since a disturbance', [hung], 75_000, undefined],
   ['a hang beside single crashes', [hung, container([50]), container([60])], undefined, undefined],
@@ -142,7 +142,7 @@ test.for([
   [{ DB_HOST: 'a.test', DB_PORT: '6432', WORDPRESS_DB_HOST: 'b.test:3306' }, 'a.test:6432 b.test:3306'],
   [{ DATABASE_URL: 'postgres://db/app', PGHOST: '/run/postgresql', EMPTY: null }, ''],
   [{ SITE: 'https://shop.test:8443', SMTP_HOST: 'mail.test', SMTP_PORT: '25' }, ''],
-  [{ DB_HOST: 'a.test', MYSQL_HOST: 'b.test', MYSQL_PORT: '99999' }, ''],
+  [{ DB_HOST: 'a.test', MYSQL_HOST: 'b.test', MYSQL_PORT: '99999' }, 'a.test:5432 a.test:3306'],
 ] as const)('the outside databases of %j are "%s"', ([environment, wanted]) => {
   expect(
     outsideDatabasesIn(environment)

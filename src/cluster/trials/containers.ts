@@ -41,11 +41,11 @@ function crashText(
   return `has exited ${Math.max(count, status.restarts)} times ${exitText(lastFailure)}`;
 }
 
-/** Whether a container has by now run twice as long as its crashes took, so that their cause has passed. */
+/** Whether a container has by now run for twice the time between its last two crashes, so that they seem over. */
 function hasOutlasted(task: TaskObject, nowMs: number): boolean {
-  const [{ state, startedMs }, crashes] = [task.status, crashesOf(task)];
-  if (state !== 'running' || crashes.length === 0) return false;
-  return nowMs - (startedMs ?? nowMs) > 2 * (Math.max(...crashes) - Math.min(...crashes));
+  const { state, startedMs } = task.status;
+  const [beforeMs = 0, lastMs = Infinity] = crashesOf(task).slice(-2);
+  return state === 'running' && nowMs - (startedMs ?? nowMs) > 2 * (lastMs - beforeMs);
 }
 
 /** How often a container has exited since the last disturbance. */

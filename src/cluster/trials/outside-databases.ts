@@ -1,7 +1,7 @@
 import type { Service } from '../../model/project.ts';
+import type { Release } from '../../model/revisions/release.ts';
 import { versionsOf } from '../decide/revisions.ts';
-import type { RunningTrial } from '../decide/releases/running-trial.ts';
-import type { View } from '../state/view.ts';
+import { get, type View } from '../state/view.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
@@ -19,11 +19,14 @@ const usualPorts: ReadonlyMap<string, number> = new Map([
   ['amqp', 5672],
   ['amqps', 5671],
 ]);
+/** Tried if the variables name neither the kind of a database nor its port. */
+const sqlPorts = [5432, 3306];
 const databasesMax = 10;
 
 /** The outside databases that both versions name. An address that only the new version has may be its mistake. */
-export function outsideDatabasesOf(view: View, { previous, revision }: RunningTrial): Address[] {
-  const [before = [], after = []] = [previous, revision].map((one) =>
+export function outsideDatabasesOf(view: View, { previousId, revisionId }: Release): Address[] {
+  const revisions = [previousId, revisionId].flatMap((id) => get(view, 'revision', id ?? '') ?? []);
+  const [before = [], after = []] = revisions.map((one) =>
     Object.values(versionsOf(view, one)).flatMap(({ spec }) => outsideDatabasesIn(spec.environment)),
   );
   const keyOf = ({ host, port }: Address): string => `${host}:${port}`;
@@ -33,7 +36,7 @@ export function outsideDatabasesOf(view: View, { previous, revision }: RunningTr
     .slice(0, databasesMax);
 }
 
-/** Finds the databases in variables such as DATABASE_URL, or DB_HOST with DB_PORT. A host without a dot is a service. */
+/** Finds the databases in variables such as DATABASE_URL or DB_HOST. A host without a dot is a service. */
 export function outsideDatabasesIn(environment: Service['environment'] = {}): Address[] {
   return Object.entries(environment).flatMap(([name, value]) => {
     const word = /(?:^|_)([A-Z]+)_?HOST$/.exec(name)?.[1];
@@ -43,7 +46,9 @@ export function outsideDatabasesIn(environment: Service['environment'] = {}): Ad
     if (!url?.hostname.includes('.') || !(usualPorts.has(kind) || ['db', 'database'].includes(kind)))
       return [];
     const givenPort = word && environment[name.replace(/HOST$/, 'PORT')];
-    const port = Number(url.port || givenPort || usualPorts.get(kind));
-    return Number.isInteger(port) && port > 0 && port < 2 ** 16 ? { host: url.hostname, port } : [];
+    const port = url.port || givenPort || usualPorts.get(kind);
+    return (port === undefined ? sqlPorts : [Number(port)])
+      .filter((one) => Number.isInteger(one) && one > 0 && one < 2 ** 16)
+      .map((one) => ({ host: url.hostname, port: one }));
   });
 }

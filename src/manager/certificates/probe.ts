@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { type Clock, timeout } from '../../base/clock.ts';
-import { isOutsideAddress, isUnknownName } from '../outside-hosts.ts';
+import { isOutsideAddress } from '../outside-hosts.ts';
 
 /** Why a name does not lead to the cluster. `isCertain`: the CA would most likely fail, too. */
 export type Miss = { readonly detail: string; readonly isCertain: boolean };
@@ -41,7 +41,7 @@ export async function probeHost(
     // NOTE: deployers read the detail, so it has nothing of the response.
     return { detail: 'another server answers', isCertain: status === 200 || status === 404 };
   } catch (error) {
-    const isUnknown = isUnknownName(error);
+    const isUnknown = error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
     return {
       detail: isUnknown ? 'it has no DNS record' : 'port 80 does not answer',
       isCertain: isUnknown && !hasProxy,

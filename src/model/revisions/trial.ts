@@ -9,8 +9,15 @@ export type Trial = {
   readonly failedShares?: Readonly<Record<string, number>>;
   /** The last time at which something else was wrong, such as a node or the database. */
   readonly disturbedMs?: number;
-  /** When the databases outside the cluster last accepted the leader's connection; 0 once one of them has not. */
-  readonly reachedMs?: number;
+  /** Those that the leader could reach when the release began. */
+  readonly outsideDatabases?: readonly OutsideDatabase[];
+};
+
+/** A database outside the cluster. `reachedMs`: when it accepted the leader's last connection; 0 if it has not. */
+export type OutsideDatabase = {
+  readonly host: string;
+  readonly port: number;
+  readonly reachedMs: number;
 };
 
 export const usualTrialMs: number = 5 * 60_000;

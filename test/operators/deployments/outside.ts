@@ -6,7 +6,8 @@ export const outsideDatabase = {
   connections: 0,
 };
 
-export async function isServerDown({ host, port }): Promise<boolean> {
-  if (!outsideDatabase.isDown) outsideDatabase.connections += 1;
-  return outsideDatabase.isDown || `${host}:${port}` !== 'db.shop.test:5432';
+export async function acceptsConnections({ host, port }): Promise<boolean> {
+  if (outsideDatabase.isDown || `${host}:${port}` !== 'db.shop.test:5432') return false;
+  outsideDatabase.connections += 1;
+  return true;
 }

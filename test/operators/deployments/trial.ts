@@ -22,7 +22,10 @@ export async function playTrial(
   const { flaw, afterMs, fault, hasNewKey } = story;
   const environment = {
     KEY: '${KEY}',
-    ...(story.hasOutsideDatabase && { DATABASE_URL: outsideDatabase.url }),
+    ...(story.hasOutsideDatabase && {
+      DATABASE_URL: outsideDatabase.url,
+      REDIS_URL: 'redis://long-gone.shop.test',
+    }),
   };
   const more = { web: { ...route, environment } };
   const deploy = async (web: object, flag: string): Promise<number> => {
