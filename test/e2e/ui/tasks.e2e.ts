@@ -269,7 +269,7 @@ test('a refused schedule keeps its input, and the application is restored from a
   await see(page, /Last proved restore: (?!never)/);
   await press(page, 'Remove schedule nightly');
   await press(page, 'Remove');
-  await see(page, 'No schedule for the whole application');
+  await see(page, 'Data without a scheduled backup: volume shop_data');
 }, 400_000);
 
 test('dumps of a volume are scheduled, and one is loaded', async () => {
