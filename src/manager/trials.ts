@@ -224,7 +224,7 @@ async function convict(
   });
 }
 
-/** Gives the former code the settings that came with the bad version. If that fails, `status` says that it lacks them. */
+/** Gives the former code the settings that came with the bad version. If that fails, `status` reports it. */
 async function applySettings(parts: TrialParts, work: Work, signal: AbortSignal): Promise<void> {
   const { projectName: project, release } = work;
   await parts

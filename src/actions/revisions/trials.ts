@@ -13,12 +13,12 @@ import { survey } from '../problems/survey.ts';
 
 type Visits = Awaited<ReturnType<TrialParts['visits']>>;
 
-/** Of all nodes together. */
+/** How many requests are read from the logs of all nodes together. */
 const visitsMax = 15_000;
 /** A client that leaves sooner than this has not waited for the response. */
 const patienceMs = 3_000;
 
-/** Gives the leader's watch over trials what only nodes and proxies know. */
+/** Connects `trialWatcher` to the nodes and their proxies. */
 export function watchTrials(context: ManagerContext): Controller {
   const { node, queries } = context;
   return trialWatcher({
@@ -66,7 +66,7 @@ function outcomeOfVisit({ status, end, durationMs }: AccessEntry): Visits[number
   return status >= 400 || status === 0 || end.startsWith('L') ? 'refused' : 'served';
 }
 
-/** None if the container's log can't be read. */
+/** Reads the last lines of a container's log; none if it can't be read. */
 async function lastLinesOf(
   { node }: ManagerContext,
   { nodeId, containerId: name }: TaskObject,

@@ -55,7 +55,10 @@ function exitCount(task: TaskObject, { recoveredMs }: Pick<Period, 'recoveredMs'
   return count === 0 && recoveredMs === undefined ? task.status.restarts : count;
 }
 
-/** A container that became unhealthy in a disturbance may only have failed to connect again. */
+/**
+ * Says that a container has stayed unhealthy; null if it has not. One that became unhealthy in a disturbance doesn't
+ * count, because it may only have failed to connect again.
+ */
 function healthText(
   { status, updatedMs }: TaskObject,
   { recoveredMs = 0, nowMs }: Period,

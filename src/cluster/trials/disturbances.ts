@@ -59,8 +59,9 @@ export function disturbedMsOf(
 }
 
 /**
- * The databases and unchanged services that the changed ones may need. Code can name a host that no compose file shows, so all count,
- * except those that need a changed one themselves, or were broken before. So do those of other applications that are named.
+ * Lists the databases and unchanged services that the changed services may need. Code can name a host that no compose
+ * file shows, so a service counts unless it needs a changed one itself, or was broken before. A service of another
+ * application counts if a changed one names it.
  */
 export function supportingServices(
   view: View,
@@ -107,7 +108,7 @@ function hasData(view: View, service: ServiceObject): boolean {
   return writtenData(service.spec, containersOf(view, service)[0]?.status.image) !== null;
 }
 
-/** Whether a service may rely on something whose faults don't show here, such as a locked table or another company's API. */
+/** Whether a service may rely on something whose faults don't show here, such as a locked table or an outside API. */
 export function mayFailFromOutside(view: View, service: ServiceObject): boolean {
   return (
     usedServices(service.spec).some((host) => !/^(?:localhost|127\.0\.0\.1|0\.0\.0\.0)$/.test(host)) ||

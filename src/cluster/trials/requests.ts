@@ -29,7 +29,7 @@ const marginShare = 0.2;
 const clientsMany = 3;
 /** An address counts as served well after so many good responses in a row, over at least this time. */
 const proof = { count: 3, ms: 10_000 };
-/** This time is enough if all requests were served until a moment, and none since. */
+/** Replaces `proof.ms` if an address has served every request up to some moment, and has failed every one since. */
 const proofBeforeBreakMs = 2_000;
 
 /** The share of failed requests in a period of the last five minutes; 0 without requests. */
@@ -75,7 +75,7 @@ export function evidenceOfRequests(visits: readonly Visit[], comparison: Compari
     counted.length < (failedBefore + marginShare) * total
   )
     return null;
-  // By chance, a site that always fails some requests fails many of a few.
+  // A site that always fails some requests can, by chance, fail a large share of a small sample.
   const chance = failedBefore * total + 3 * Math.sqrt(total * failedBefore * (1 - failedBefore));
   if (counted.length <= chance || isOver(judged, counted)) return null;
   return `has failed ${counted.length} of ${total} requests (before: ${Math.round(100 * failedBefore)}%)`;
