@@ -218,7 +218,7 @@ function requireSources(project: string, pieces: readonly Piece[]): void {
       );
 }
 
-/** The dump of one replica saves the volumes of all. */
+/** Lists the volumes of all replicas as saved, because the dump of one replica has their data. */
 function replicaOrigins(pieces: readonly Piece[]): Pick<Saved, 'place' | 'origin'>[] {
   return pieces
     .flatMap((one) => one.replicas?.volumes ?? [])

@@ -29,7 +29,7 @@ export async function saveContents(
   return { contents: (await backUp(archive.repository, { name: 'contents', input }, tags)).id };
 }
 
-/** Gives the leader those contents again. `read` fetches a snapshot. */
+/** Loads the contents that `saveContents` has saved onto the leader. `read` fetches a snapshot. */
 export async function loadContents(
   { context }: Command,
   { deployment, contents }: Manifest,

@@ -17,7 +17,7 @@ export async function ownersOn(
   return (await ask(command, node(nodeId), { kind: 'read-owners', paths })).owners ?? {};
 }
 
-/** The key of a step that gives a node the owners, unless its version would reject that key. */
+/** Returns the key `owners` for a step, or nothing if the node's version would reject that key. */
 export function ownersFor(
   { context: { queries } }: Command,
   nodeId: string,

@@ -27,7 +27,10 @@ export async function readOwners(paths: readonly string[]): Promise<Owners> {
   return Object.fromEntries(owners);
 }
 
-/** A restore makes a directory in place of a link, and that is no longer inside the directories above the target. */
+/**
+ * Whether a link leads into a directory that others can't enter. A restore creates a directory in place of the link,
+ * and that directory lacks this protection.
+ */
 async function leadsIntoClosedDir(path: string): Promise<boolean> {
   if ((await fileFacts(path))?.kind !== 'symlink') return false;
   for (

@@ -104,7 +104,7 @@ export async function inspectPart(
   return found;
 }
 
-/** `dir`: its file system gets the files. */
+/** Describes a path that a restore would replace. `dir`: a directory on the disk that gets the files. */
 async function inspectPath(
   { engine }: Context,
   step: Step<'inspect'>,

@@ -151,7 +151,7 @@ async function measure(parts: Parts, dir: string, signal: AbortSignal): Promise<
     }));
 }
 
-/** Returns false while a manager is too old for records. */
+/** Records a directory that `down -v` has left. Returns false while a manager is too old for records. */
 async function record({ clock, records }: Parts, projectName: string, dir: string): Promise<boolean> {
   try {
     await records.edit((table) =>

@@ -28,7 +28,10 @@ export const ownDirActions: readonly Action[] = [
   }),
 ];
 
-/** For `system df`. A worker doesn't know which applications are deployed, so it counts all as active. */
+/**
+ * Measures the own directories for `system df`. A worker doesn't know which applications are deployed, so it counts all
+ * as active.
+ */
 export async function ownDirUsage({ daemon, queries, manager }: Context): Promise<DiskShare> {
   const parent = `${daemon.rootDir}/projects`;
   const usage = { totalCount: 0, activeCount: 0, sizeBytes: 0, reclaimableBytes: 0 };

@@ -31,7 +31,7 @@ type Wanted = {
 
 const pruneEveryMs = 60 * 60_000;
 
-/** By daemon, application and digest: when a deployment that may still be on its way has named a content. */
+/** When a deployment last reserved each content, by daemon, application and digest. */
 const reservations = new WeakMap<object, Map<string, Map<string, number>>>();
 
 export function contentsHere({ daemon }: Pick<Context, 'daemon'>, project: string): FileContents {

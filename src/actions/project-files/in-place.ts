@@ -105,7 +105,7 @@ export function digestOfFile(path: string): string | null {
   }
 }
 
-/** null: the node is too old, can't be reached, or has not answered before `late`. */
+/** Returns the result of a call; null if the node is too old, can't be reached, or has not answered before `late`. */
 export function unlessRefused<T>(call: Promise<T>, late?: AbortSignal): Promise<T | null> {
   return call.catch((error: unknown) => {
     if (!isAppError(error) && late?.aborted !== true) throw error;

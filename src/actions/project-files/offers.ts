@@ -77,7 +77,7 @@ function checkPath(path: string, projectDir: string): void {
   });
 }
 
-/** The path lies where a deployment would put it. Errors: DAEMON_NOT_PERMITTED. */
+/** Finds the place that a deployment would give the offered path. Errors: DAEMON_NOT_PERMITTED. */
 async function placeOfOffer(
   context: ManagerContext,
   project: string,

@@ -52,7 +52,10 @@ function isAwaited(
   });
 }
 
-/** A user's name is looked up in its container. Of a container that doesn't exist yet, only a numeric user is known. */
+/**
+ * Finds the users that write to each mounted path. A user's name is looked up in its container, so only a numeric user
+ * is known before that container exists.
+ */
 async function usersOf(
   { engine }: Context,
   writers: NonNullable<Received['writers']>,
@@ -69,7 +72,10 @@ async function usersOf(
   return users;
 }
 
-/** All contents in a call have one limit together. Those of large files have arrived before it. */
+/**
+ * Returns a function that gets the content of an entry. The contents in a call share one limit. Those of large files
+ * are already on this node.
+ */
 function contentReader(stored: FileContents): (entry: SentEntry) => Content | null {
   let leftBytes = limits.deployedFilesUnpackedMax;
   return ({ content, digest }) => {

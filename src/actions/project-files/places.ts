@@ -17,7 +17,7 @@ type Asked = {
   readonly isConfined: boolean;
 };
 
-/** Gives the paths of a project from another machine, from a push or from a deployer their places on the nodes. */
+/** Maps a project's paths to their places on the nodes, if it comes from another machine, a push or a deployer. */
 export async function onItsPlaces<Given extends Deployment>(
   context: ManagerContext,
   deployment: Given,
@@ -38,7 +38,10 @@ export async function onItsPlaces<Given extends Deployment>(
   return { ...placed, hasPlaces: true, ...(hasOwn && { ownDir: places.ownDir }) };
 }
 
-/** `paths`: as the caller has them. null: a node is too old for own directories. */
+/**
+ * Collects what `placeOf` needs to know; null if a node is too old for own directories. `paths`: as the caller has
+ * them.
+ */
 export async function placesOf(
   context: ManagerContext,
   asked: Asked,
@@ -78,7 +81,10 @@ export async function placesOf(
   return { ownDir, dirs: [...new Set(dirs)], used, stays };
 }
 
-/** An admin may have put the data on the server first, at the path that it has on the admin's machine. */
+/**
+ * Returns a test for the paths that the server already has. An admin may have put the data on the server first, at the
+ * path that it has on the admin's machine.
+ */
 async function withFilesOnNode(
   { node }: ManagerContext,
   { paths, mounted }: Readonly<Record<'paths' | 'mounted', readonly string[]>>,

@@ -9,7 +9,7 @@ import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import { contestedData } from '../../cluster/decide/locations/staying-writers.ts';
 
-/** The search blocks the daemon, and a database lies near the top of its mount. */
+/** This limit is low, because the search blocks the daemon, and a database lies near the top of its mount. */
 const searchedEntriesMax = 2_000;
 const answerMsMax = 10_000;
 
@@ -23,8 +23,8 @@ export const findDatabasesAction: Action = action(findDatabasesOnNode, async ({ 
 });
 
 /**
- * Asks the nodes for databases in the data that a deployment would give a second writer. A node that is down or too
- * old finds none, so only the images of the services tell there.
+ * Asks the nodes for databases in the data that a deployment would give a second writer. On a node that is down or too
+ * old, a database is only recognized by the image of its service.
  */
 export async function findContestedDatabases(
   parts: AskingParts & Pick<Context, 'queries'>,

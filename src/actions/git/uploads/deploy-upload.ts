@@ -75,7 +75,7 @@ function checkRequest({ queries }: ManagerContext, { project, body }: Input): vo
   if (gap !== null) throw badRequest(gap.message, gap.hint);
 }
 
-/** Returns the number of the run. */
+/** Queues the run of an upload unless it has one, and returns the run's number. */
 function queueRun(context: ManagerContext, input: Input, user: string): Promise<number> {
   const { records, clock, random } = context;
   const { project, id } = input;

@@ -105,7 +105,9 @@ async function withFiles<T>(
   }
 }
 
-/** Returns the new listing, which it checks before it touches a file. */
+/**
+ * Applies the sender's changes to `dir`, and returns the new listing. It checks the listing before it touches a file.
+ */
 async function applyChange(
   files: FileUnpacker,
   dir: string,

@@ -4,11 +4,11 @@ import type { UploadEvent, UploadRequest } from '../../../api/uploads.ts';
 export type Sender = {
   readonly request: UploadRequest;
   readonly tell: (event: UploadEvent) => Promise<void>;
-  /** Its run calls this once the files have arrived, so that its options reach no earlier run. */
+  /** Stores the options of the upload. Its run calls this once the files have arrived, so no earlier run gets them. */
   readonly storeSettings: () => Promise<void>;
   /** Aborted when the connection ends. */
   readonly signal: AbortSignal;
-  /** Set while its run waits for files. It resolves when the run has read them, or has given up. */
+  /** Hands the files to the run, and resolves when that has read them or given up. Only set while the run waits. */
   deliver?: ((content: AsyncIterable<Uint8Array>) => Promise<void>) | undefined;
 };
 

@@ -61,7 +61,8 @@ export async function guardRestoredCopies({
 }
 
 /**
- * Gives the paths of a project that is not in a directory of the server their places. Those of a backup have theirs.
+ * Maps a project's paths to their places on the nodes, unless it is in a directory of the server. The paths of a backup
+ * are already mapped.
  */
 export async function placed<Given extends GivenDeployment>(
   context: ManagerContext,
@@ -76,7 +77,10 @@ export async function placed<Given extends GivenDeployment>(
   return (await import('../../project-files/places.ts')).onItsPlaces(context, deployment, caller);
 }
 
-/** Such a source would be created below the daemon's own directory. Errors: DAEMON_BAD_REQUEST. */
+/**
+ * Refuses a bind mount with a relative source, which would be created below the daemon's own directory.
+ * Errors: DAEMON_BAD_REQUEST.
+ */
 function refuseRelativeBinds({ project }: Deployment): void {
   for (const [name, { volumes = [] }] of Object.entries(project.services)) {
     const mount = volumes.find(isRelativeBind);

@@ -160,7 +160,7 @@ async function* checkLeftDir({
   yield* takeBackLeftDir(context, { projectName, paths, isDryRun });
 }
 
-/** The managers need the contents of the files that are too large for the store. */
+/** Gives the managers the contents of the files that are too large for the store. */
 async function* checkContents({
   context,
   caller,

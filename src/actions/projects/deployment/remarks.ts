@@ -106,7 +106,10 @@ function routedPorts(applied: Applied): Events | Promise<Events> {
   return awaitRoutedPorts(context, caller, { name: deployment.project.name, services, timeoutMs });
 }
 
-/** Only an atomic deployment, such as a push or a new domain, has waited until its containers serve. */
+/**
+ * Requests each new route once. It only does so after an atomic deployment, such as a push or a new domain, because
+ * only that has waited until its containers serve.
+ */
 async function firstVisits({ context, caller, deployment, servedRoutes }: Applied): Promise<Events> {
   if (servedRoutes === null) return [];
   const added = context.queries

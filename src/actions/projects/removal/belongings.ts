@@ -118,7 +118,7 @@ export function schedulesOf(queries: Queries, project: string, volumes: readonly
   });
 }
 
-/** Changes when someone sets or removes a variable of production. */
+/** A digest of production's variables, which shows whether someone has set or removed one. */
 export function variablesDigestOf(table: RecordTable, project: string): string {
   const all = Object.entries(table.get(variableRecords, `${project}/production`) ?? {});
   return sha256Hex(JSON.stringify(all.map(([name, { value }]) => `${name}=${value}`).toSorted()));
