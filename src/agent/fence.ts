@@ -8,7 +8,7 @@ import { leaderlessRuleOf, stopsWhenCutOff } from '../model/leaderless-rule.ts';
 import { leaseMsMax, leaseOf, stopAfterMs } from '../model/standby/lease.ts';
 import type { TaskObject } from '../model/task-object.ts';
 
-/** A sole writer was ended, by the agent without a leader, or by its lease without an agent. */
+/** The stop of a sole writer. The agent stops it without a leader, and its lease kills it without an agent. */
 export type FenceStop = {
   readonly task: TaskObject;
   readonly timeMs: number;
@@ -76,7 +76,10 @@ export class Fence {
     else if (this.#cancel === null) this.#checkLater();
   }
 
-  /** Leases count from the last contact. A new daemon doesn't know when that was, so it extends none by itself. */
+  /**
+   * Renews the leases, counted from the last contact with the leader. A new daemon doesn't know when that was, so it
+   * extends no lease until it hears the leader.
+   */
   renewLeases(): void {
     const silentMs = this.#parts.clock.monotonicMs() - this.#heardMs;
     const leases = this.#leased().map((task) => {

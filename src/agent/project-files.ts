@@ -50,7 +50,7 @@ export class ProjectFiles {
     await Promise.all(copies.map((one) => this.#unpack(one, assigned)));
   }
 
-  /** A leader of version 0.5 places no files, so its containers get those of their version right before they start. */
+  /** Fills a container's writable paths right before it starts, because a leader of version 0.5 places no files. */
   async fillForOlderLeader(assigned: AssignedTask): Promise<void> {
     if (assigned.service.hasPlacedFiles === true) return;
     const { projectName } = assigned.task;

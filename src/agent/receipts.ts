@@ -21,7 +21,7 @@ export class Receipts {
   readonly named: Map<string, Receipt>;
   readonly #file: string;
   readonly #path: string;
-  /** Those of the application's other paths. The file has whole paths, because mounts can be nested. */
+  /** The receipts of the application's other paths. The file has whole paths, because mounts can be nested. */
   readonly #others: readonly (readonly [string, Receipt])[];
   #saved: string;
 

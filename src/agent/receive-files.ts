@@ -114,7 +114,10 @@ async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
   };
 }
 
-/** Without version control, the files with which a path has begun may be data, so only later ones are removed again. */
+/**
+ * Whether an entry is removed once the project lacks it. Without version control, a path's first files may be data, so
+ * only later ones are removed.
+ */
 function isRemovable({ name, claim }: SentEntry, node: PathOnNode): boolean {
   if (claim !== 'unversioned') return claim === 'tracked';
   return !node.isEmpty && (node.receipts.get(name)?.isTracked ?? node.entry(name) === null);
@@ -157,7 +160,10 @@ function writeEntries(
   return blocked;
 }
 
-/** Looks at each entry once. A file that the project has not changed isn't read if it has the time of its receipt. */
+/**
+ * Describes a path for `decideSending`, and looks at each entry only once. A file isn't read if the project has not
+ * changed it, and it still has the time of its receipt.
+ */
 function viewOf(
   place: FilledPath,
   { entries, receipts, isEmpty }: Pick<PathOnNode, 'receipts' | 'isEmpty'> & Pick<Sending, 'entries'>,
