@@ -28,7 +28,7 @@ export type CliContext = {
   readonly isCalledDocker?: boolean;
   /** The word after `flotilla` or `flotilla container`. */
   commandName?: string | undefined;
-  /** Set if a link has chosen the server. It follows that server's hints, whose commands may not follow the link. */
+  /** A note to print after the hints of a linked server, because some commands in those hints don't follow the link. */
   linkNote?: string;
   readonly nowMs: () => number;
   /** How to print errors and warnings. Set from `--progress` and `--ansi` before the command runs. */

@@ -33,7 +33,7 @@ const linkedVerbs: Readonly<Record<string, readonly string[]>> = {
   volume: ['accept-loss', 'move', 'promote', 'put-back', 'restore'],
 };
 
-/** These need the file modes or the programs of Linux or macOS from their beginning. */
+/** The commands that are refused on Windows, because they need the file modes or programs of Linux or macOS. */
 const unixCommands: readonly string[] = [...localCommands, 'build', 'deploy', 'setup'];
 
 const withoutTls = 'other machines are reached over SSH: use -H ssh://USER@HOST';

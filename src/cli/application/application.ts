@@ -68,7 +68,7 @@ export async function linkServer(
   );
 }
 
-/** Only the name of `checkoutOf`, for which `-p` needs no look at the directory. */
+/** Names the application as `checkoutOf` does. With `-p`, it doesn't look at the directory. */
 export async function applicationOf(context: CliContext, options: Parsed['options']): Promise<string> {
   followLink(context);
   return givenName(options) ?? (await checkoutOf(context, options)).name;

@@ -55,7 +55,7 @@ async function hasContainer(client: ApiClient, names: readonly string[]): Promis
   return false;
 }
 
-/** After a refusal, the command goes on with containers, and reports its own error. */
+/** Turns a refusal into null. The command then takes the names for containers, and reports its own error. */
 function orNull(error: unknown): null {
   if (
     isAppError(error) &&

@@ -64,7 +64,7 @@ export const overrideCommand: Definition = defineGroup({
   aliases: { remove: 'rm' },
 });
 
-/** A single word without a dot is an application whose host was forgotten. */
+/** Whether the first argument is an application. A single word without a dot is one, and the host is missing. */
 function isNamed({ args }: Parsed): boolean {
   return args.length > 1 || isAppName(args[0]);
 }

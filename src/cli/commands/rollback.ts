@@ -47,7 +47,7 @@ async function run({ args: [given], options }: Parsed, context: CliContext): Pro
   }
 }
 
-/** Most commands take the application as their first argument. */
+/** Parses the revision. A name gets a hint, because most commands take the application as their first argument. */
 function revisionOf(given: string | undefined): number | undefined {
   if (given === undefined || !/^[a-z][\w-]*$/.test(given)) return revisionArgument(given);
   throw new AppError({

@@ -216,7 +216,7 @@ export async function warnIfUnknown(
   await context.err.write(`warning: no application is named ${name}; ${hint}\n`);
 }
 
-/** `compose` does not follow the link of a checkout, but the hints of its server name such commands. */
+/** Says where else the application may be. A linked server's hints name `compose`, which doesn't follow the link. */
 async function whereElse(context: CliContext, client: ApiClient): Promise<string> {
   const server = (await import('../application/links.ts')).findLink(context)?.server;
   if (server == null || client.machine !== undefined) return 'flotilla compose ls lists them';

@@ -12,7 +12,7 @@ import { reportCancelled } from '../git/run-end.ts';
 /** `host`: the server, as this machine reaches it. */
 export type RunEnd = Extract<UploadEvent, { kind: 'ended' }> & { readonly host: string };
 
-/** Together, they are longer than an election or a restart of the daemon. */
+/** The pauses before connecting again. Together, they outlast an election or a restart of the daemon. */
 const retryDelaysMs = [200, 1000, 2000, 4000, 8000, 15_000];
 /** The errors of a connection or of a leader. The run itself ends with an event. */
 const interruptions = /^(?:WIRE_(?:LOST|NO_\w+)|MANAGER_\w+|CLI_REMOTE|DAEMON_GIT_FAILED)$/;

@@ -74,7 +74,7 @@ function namesOf(pairs: Pairs): string {
   );
 }
 
-/** A script is not asked, and never agrees. */
+/** Asks a user at a terminal for consent. Without a terminal, the answer is no. */
 async function agrees(context: CliContext, question: string): Promise<boolean> {
   return context.stdin.isTTY && context.err.isTty && (await confirm(context, `${question} [y/N] `));
 }

@@ -27,7 +27,9 @@ function declare(command: Command, about: string): Command {
     .addOption(new Option('--for <set>', 'Whose variables').choices(variableSets).default('production'));
 }
 
-/** Names of applications are in lower case, so a key in lower case needs `-p` if it comes first and has no value. */
+/**
+ * Whether the first argument is an application. A key in lower case without a value looks like one, so it needs `-p`.
+ */
 function isNamed({ args: [first] }: Parsed): boolean {
   return first === '' || isAppName(first);
 }

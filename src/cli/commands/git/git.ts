@@ -82,7 +82,7 @@ function isNameBeforeUrl({ args }: Parsed): boolean {
   return args.length > 1 || !/[:/]/.test(args[0] ?? '');
 }
 
-/** A number alone is that of a run, unless an application has it as its name. */
+/** Whether the first argument is an application. A number alone means a run, unless an application has that name. */
 async function isNameBeforeRun(
   { args: [first = '', run] }: Parsed,
   context: CliContext,

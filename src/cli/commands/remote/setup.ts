@@ -149,7 +149,7 @@ function payloadFor({ host, architecture, version }: Server, chosen: Package | n
   );
 }
 
-/** A checkout that is deployed elsewhere keeps its server, and a home directory is no checkout. */
+/** Links the current directory to the server, unless it is deployed elsewhere, or is `/` or the home directory. */
 async function link(context: CliContext, name: string): Promise<void> {
   const { server = null, application = null } = findLink(context) ?? {};
   if (application !== null && server !== null && server !== name)
