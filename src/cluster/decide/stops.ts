@@ -78,7 +78,7 @@ export function restart(context: ServiceContext): {
   const { next, wakeAtMs } = hasMembers(view, service)
     ? nextRestarts(context, due)
     : { ...idle, next: due };
-  // With their count, the remaining members are no longer due.
+  // A restart that gives up resets the service's count, so that the remaining members are no longer due.
   const restartCount =
     next === null ? Math.min(...due.map((task) => task.restartCount)) : service.restartCount;
   const changes = next?.map((task) =>

@@ -169,8 +169,8 @@ export function isSteady(service: ServiceObject, tasks: readonly TaskObject[]): 
 }
 
 /**
- * An update that was paused although the file does not ask for it continues if its containers were only slow. That of
- * members stops nothing more.
+ * Whether a paused update may continue if its containers were only slow. It may not if the file asks for the pause, or
+ * if the service has members.
  */
 export function canResume(
   view: View,
@@ -323,7 +323,7 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
   return { service: { update: done }, turns, wakeAtMs: null };
 }
 
-/** Those that are broken come first. */
+/** The slots that an update replaces next. Broken ones come first. */
 function nextReplicas(
   context: { readonly project: ProjectGraph; readonly service: ServiceObject },
   state: UpdateState,

@@ -88,7 +88,7 @@ function hasOtherReason(view: View, service: ServiceObject): boolean {
   );
 }
 
-/** Whether a problem is what a trial has failed for. The failed release then speaks for it. */
+/** Whether a problem has made a trial fail. It is then reported as a part of the failed release. */
 function followsFailedTrial(
   view: View,
   { projectName, serviceName = '', sinceMs }: ClusterProblem,

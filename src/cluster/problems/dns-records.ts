@@ -46,7 +46,7 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
   }
 }
 
-/** A node has left the name, and one that has joined later has no address in its place. */
+/** Reports a new node that has no address for a name, after a node with one was removed. */
 function* missingRecord(view: View, name: string, { addresses }: KeptName): Iterable<Finding> {
   const nodes = allOf(view, 'node');
   const removed = addresses.find((one) => one.node !== null && nodeOfAddress(nodes, one) === undefined);

@@ -35,7 +35,10 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
   }
 }
 
-/** Such data that a deployment has saved, and that the application now runs without. The newest of each place counts. */
+/**
+ * Reports data outside volumes that a deployment has saved, and that the application now runs without. For each path,
+ * the newest copy counts.
+ */
 export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
   const saved = allOf(view, 'volume').filter(
     (one) => ownDataLabels.path in one.labels && isOldCopy(one) && one.desired === 'present',

@@ -90,7 +90,7 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   };
 }
 
-/** A container and its waiting successor count as one. */
+/** Counts the slots of these tasks, so that a container and its waiting successor count as one. */
 function slotCount(tasks: readonly TaskObject[]): number {
   return new Set(tasks.map((task) => task.slot)).size;
 }

@@ -90,7 +90,7 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
   };
 }
 
-/** A manager is too old for this copy. If it became the leader, the copy would stop or be deleted. */
+/** Reports a manager that is too old for this copy. If it became the leader, the copy would stop or be deleted. */
 function olderManager({ view }: Facts, { volume, group, isDeclared }: Standby): Failure | null {
   const path = volumesOf(view, group).find((one) => isPathVolume(one.name));
   const gap = clusterGap(allOf(view, 'node'), path === undefined ? 'standby' : 'pathStandby');
@@ -104,7 +104,7 @@ function olderManager({ view }: Facts, { volume, group, isDeclared }: Standby): 
   };
 }
 
-/** The volume and its companions have copies, but of different moments. */
+/** Reports that a volume and its companions are copied at different moments. */
 function separateCopies({ view }: Facts, { volume, record: { apart } }: Standby): Failure | null {
   const other = apart && standbysOf(view).find((one) => areCompanions(view, volume, one.volume));
   if (apart === undefined || other === undefined) return null;

@@ -122,14 +122,17 @@ const waitsOf = perProject((view, projectName) =>
       ),
 );
 
-/** A node that is down may still run the container. That matters on the same node, and on shared storage. */
+/**
+ * Whether a departing container may still write. A node that is down may still run it, which matters on that node, and
+ * on shared storage.
+ */
 function mayStillWrite(view: View, writer: TaskObject, waiting: TaskObject): boolean {
   if (get(view, 'node', writer.nodeId ?? '')?.status === 'down')
     return writer.isSoleWriter === true || (writer.nodeId === waiting.nodeId && isAlive(writer));
   return !isQuiet(view, writer) && !isAtRest(view, writer);
 }
 
-/** A service that has shared the place with the departing container all along is no new writer. */
+/** Whether a service has shared the place with the departing container all along, and so is no new writer. */
 function hasWrittenBeside(
   view: View,
   { service, task }: { readonly service: ServiceObject; readonly task: TaskObject },

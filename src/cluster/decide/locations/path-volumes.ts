@@ -123,7 +123,10 @@ function standbyLabelOf(view: View, projectName: string, path: string): string |
   return specs.flatMap((spec) => (pathStandbyProblem(spec) === null ? (labelOf(spec) ?? []) : []))[0];
 }
 
-/** Includes the paths that the services only read, but that `compose run` has written to, as certbot does. */
+/**
+ * The paths that an application writes to. They include those that its services only read, but that `compose run` has
+ * written to, as certbot does.
+ */
 const writtenByProject = perProject((view, projectName) => {
   const services = servicesOfProject(view, projectName).filter((one) => one.desired !== 'removed');
   const written = services.flatMap(({ spec }) => writtenPaths(spec).map((one) => one.source));

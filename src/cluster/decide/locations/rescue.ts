@@ -62,7 +62,7 @@ export function rescuesOf(view: View, node: NodeObject): Rescue[] {
   });
 }
 
-/** The data of a node that no working replica on another node has, too. */
+/** The data of a node, except what a working replica on another node also has. */
 export function soleData(view: View, node: NodeObject): NodeData[] {
   return currentData(view, node).filter((data) => !isCopiedElsewhere(view, node.id, data));
 }
@@ -325,7 +325,7 @@ function survivingVolumes(view: View, nodeId: string, projectName: string): stri
   return [...new Set(names)].sort();
 }
 
-/** A volume that each replica has for itself is listed with the node of each. */
+/** Lists the volumes of a service. If each replica has its own, each is listed with that replica's node. */
 function mountedVolumes(view: View, service: ServiceObject): VolumeObject[] {
   const own = ownVolumeKeys(view, service).flatMap((key) => memberVolumes(view, service, key));
   return [

@@ -74,7 +74,9 @@ function changedDatabaseIds(view: View, changes: readonly Change[]): string[] {
   return [...new Set(services.flatMap(({ id, spec }) => (isDatabaseImage(spec.image ?? '') ? id : [])))];
 }
 
-/** A path with a template is another one in each container. */
+/**
+ * Lists the database files that a service runs on. It skips a path with a template, which differs in each container.
+ */
 function serversOf(view: View, service: ServiceObject): Server[] {
   if (!isDatabaseImage(service.spec.image ?? '')) return [];
   return placesWritten(view, service).flatMap((place) => {

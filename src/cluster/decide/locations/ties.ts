@@ -105,9 +105,8 @@ function newcomerTies(
 }
 
 /**
- * Chooses the node for a path of the project that has no data yet. That is the node that has deployed it, unless the
- * revision has the files, and the services that have to run beside this one have their data on another node, or ask for
- * another one.
+ * Chooses the node for a path of the project that has no data yet. By default, that is the node that has deployed it.
+ * If the revision has the files, the path follows the data and the constraints of `linkedServices`.
  */
 function newPathTie(
   view: View,

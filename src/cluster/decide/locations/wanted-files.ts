@@ -74,7 +74,7 @@ function runningVersion(
   return hasNew ? service : (versionOf(service, former) ?? service);
 }
 
-/** A migration that has ended doesn't overrule the services that run. */
+/** Chooses the files that were deployed last. A migration that has ended doesn't overrule the services that run. */
 function winnerOf(view: View, votes: readonly Vote[]): Vote | undefined {
   const active = votes.filter(({ tasks }) => tasks.some((one) => !one.isDone && !hasEnded(one)));
   const counted = active.length > 0 ? active : votes;

@@ -39,7 +39,7 @@ export function lostSlots(view: View, service: ServiceObject): LostSlot[] {
   return lost.length < bySlot.size ? lost : [];
 }
 
-/** In: the tasks of one slot. */
+/** The lost node that the tasks of one slot wait for, if any. */
 function nodeAwaitedBy(
   view: View,
   service: ServiceObject,
@@ -52,7 +52,10 @@ function nodeAwaitedBy(
   return downNode(view, placed.find((task) => !isToMove(view, service, task))?.nodeId ?? null);
 }
 
-/** The members that an update spares, because as many others as it may stop are lost. Their successors are fetched. */
+/**
+ * The members that an update leaves running, because lost members already use up its `parallelism`. Their successors
+ * have their images.
+ */
 export function sparedMembers(view: View, service: ServiceObject): TaskObject[] {
   const update = presentUpdate(service);
   if (update?.endedMs !== null || !hasMembers(view, service)) return [];

@@ -66,7 +66,10 @@ export function inUseHint(view: View, name: string): string {
   return `remove these containers first${renew === null ? '' : `; or, to give its replica an empty volume: ${renew}`}`;
 }
 
-/** Without a template, all replicas have the same name and the same record for their volumes. */
+/**
+ * Finds the one member that has this volume. That needs a template in the name, because all replicas otherwise share
+ * one name and one record.
+ */
 export function renewableMember(view: View, name: string): MemberVolume | undefined {
   return membersWith(view, name).find(({ service, key }) =>
     service.refs.volumes[key]?.includes('{{.Task.'),

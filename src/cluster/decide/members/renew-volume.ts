@@ -66,7 +66,7 @@ function memberToRenew(view: View, name: string): MemberVolume {
   return member;
 }
 
-/** The slot keeps the ID of its volume, so the files leave under another one. */
+/** Returns the records that set a volume's files aside. They get a new ID, because the slot keeps the old one. */
 function formerFiles(view: View, volume: VolumeObject, ids: IdGenerator): VolumeObject[] {
   const { name, nodeId, projectName, key, ownerName } = volume;
   if (nodeId === null) return [];

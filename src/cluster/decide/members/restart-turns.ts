@@ -49,7 +49,7 @@ export function restartFailure(
   return { task, error };
 }
 
-/** Waiting is of no use: it has no node that is up, or it has failed again after its restart. */
+/** Whether waiting for a member is of no use: it has no node that is up, or it has failed again after its restart. */
 function staysOut({ view, nowMs }: Moment, task: TaskObject): boolean {
   const { status, restartCount, isDone } = task;
   if (

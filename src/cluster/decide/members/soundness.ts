@@ -8,7 +8,7 @@ import { isReady } from '../updates/readiness.ts';
 
 /** How long a member without a health check has to run before the next one may stop. */
 const provingMs = 5_000;
-/** The end of a crash loop is no event, so it has to be looked for. */
+/** How often a crashing member is checked, because no event reports the end of a crash loop. */
 const crashCheckMs = 2_000;
 
 export type Moment = { readonly view: View; readonly service: ServiceObject; readonly nowMs: number };

@@ -116,7 +116,8 @@ function heldServices(
   const needed = changed
     .filter((name) => versions[name] === undefined)
     .map((name) => [name, 'it is new, and the services that stay may need it'] as const);
-  // Its former version counts as completed, so they would go on to their new version without it.
+  // A one-off stays while held services wait for it. Its former version counts as completed, so after its return, they
+  // would start their new version without it.
   const isAwaited = (name: string): boolean =>
     project.tasks.get(name)?.some((task) => task.isDone) !== true &&
     held.some(([other]) => project.services.get(other)?.spec.depends_on?.[name] !== undefined);

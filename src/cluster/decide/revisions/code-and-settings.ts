@@ -28,7 +28,7 @@ type Loaded = {
   readonly versions: Readonly<Record<string, ServiceVersion>>;
 };
 
-/** A change that was made without the files, as by `service update`, counts as one of the code. */
+/** Compares two revisions. A change without the files, as by `service update`, counts as a change of the code. */
 export function differenceOf(view: View, pair: Pair): Difference {
   const [before, after] = [pair.before, pair.after].map((one): Loaded | null => {
     const source = sourceOfRevision(view, one);
@@ -71,7 +71,7 @@ function settingsOf({ source }: Loaded): Record<string, string> {
   return { ...source.stored, ...source.shadowed };
 }
 
-/** Whether the earlier revision, with the settings of the later one, is the later one. */
+/** Whether two revisions only differ in their settings. */
 function isSameCode(before: Loaded, after: Loaded): boolean {
   const generated = [before, after].flatMap(({ versions }) =>
     Object.values(versions).flatMap((one) => generatedNamesOf(one.spec)),
@@ -94,7 +94,7 @@ function isSameCode(before: Loaded, after: Loaded): boolean {
   );
 }
 
-/** With the same files, only a setting can give a service an image with another name. */
+/** Whether two versions have the same image. Another name doesn't count: with equal files, it comes from a setting. */
 function isSameImage({ spec, image }: ServiceVersion, other: ServiceVersion | undefined): boolean {
   if (other === undefined || spec.image !== other.spec.image || image == null || other.image == null)
     return true;
@@ -137,7 +137,7 @@ function otherFilesOf({ files, packed, workingDir }: RevisionSource): Map<string
   ]);
 }
 
-/** With the same compose files, a file that only one side has is named by a setting. */
+/** Whether the files that both sides have are equal. With equal compose files, any other file comes from a setting. */
 function agree(a: ReadonlyMap<string, string | null>, b: ReadonlyMap<string, string | null>): boolean {
   return [...a].every(([name, content]) => !b.has(name) || b.get(name) === content);
 }

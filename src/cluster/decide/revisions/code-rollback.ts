@@ -78,8 +78,8 @@ function alreadyRunning(view: View, running: RevisionObject): RollbackTarget['wa
 }
 
 /**
- * Adds what the files of a revision don't say to a deployment of them: its images, the one-offs that must not run
- * again, and the services that it had besides. Errors: as `rollbackTarget`.
+ * Completes a deployment of a revision's files. It adds the revision's images, the one-offs that must not run again,
+ * and the services that those files lack. Errors: as `rollbackTarget`.
  */
 export function asRollback<Given extends Deployment>(
   view: View,
@@ -115,7 +115,7 @@ export function asRollback<Given extends Deployment>(
   };
 }
 
-/** The project's own images that a service mounts, or runs before its start, are those of the former version. */
+/** Pins the built images that a service mounts, or runs before its start, to those of the former version. */
 function withFormerBuilds(service: Service, former: Service): Service {
   const pinned = <One extends object>(one: One, reference: string | undefined): One => {
     const id = builtImageId(former, reference ?? '');

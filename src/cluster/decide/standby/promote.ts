@@ -110,7 +110,10 @@ function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined 
   );
 }
 
-/** A node that runs a task without a lease may have lost contact just before the task got one. */
+/**
+ * Whether a task's node is known to stop it when it is cut off. A node that reports no lease may have lost contact just
+ * before the task got one.
+ */
 function isKnownAsFenced(task: TaskObject): boolean {
   const { desired, leaseMs } = task.status;
   const runsWithoutLease = (desired === 'running' || isAlive(task)) && leaseMs === undefined;

@@ -79,7 +79,10 @@ function needsRemovedService({ project, service }: ServiceContext): boolean {
   return needs.some((edge) => project.services.get(edge.to)?.desired === 'removed');
 }
 
-/** As in a start-first update. But the containers of two services can't share a name, a published port or data. */
+/**
+ * Whether the old containers can run beside their heirs, as in a start-first update. The containers of two services
+ * can't share a name, a published port or data.
+ */
 function canStay(
   { view, project, service, tasks }: ServiceContext,
   heirs: readonly ServiceObject[],
