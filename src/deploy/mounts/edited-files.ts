@@ -146,7 +146,10 @@ export async function* sendNamedFiles(
   if (refusals[0] !== undefined) throw refusals[0];
 }
 
-/** For an application from another machine, the paths are those of that machine, and the daemon finds their places. */
+/**
+ * Reads the deployed project and its writable paths. If it came from another machine, the paths are those of that
+ * machine, and the daemon finds their places.
+ */
 async function deployedProject(
   name: string,
   { client }: Access,
@@ -199,7 +202,7 @@ function entriesWithParents(
   ];
 }
 
-/** The files of two databases must never mix. */
+/** The refusal to send a database to a node that has its own, because their files must never mix. */
 function hasOwnDatabase(path: string, answers: readonly Answer[]): AppError {
   const nodes = answers.map((one) => one.hostname).join(', ');
   return new AppError({

@@ -25,7 +25,7 @@ import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 /** `stillSent`: the paths of the databases and env files that travel, because the deployed copy has them. */
 export type ScreenedCopy = Screened & { readonly stillSent: readonly string[] };
 
-/** Each question is a call, and a project may have hundreds of small databases. */
+/** How many withheld paths are compared or named. Each comparison is a call, and a project may have hundreds. */
 const askedMax = 20;
 
 /** Screens a writable path. An env file that has a mount of its own is sent anyway. */

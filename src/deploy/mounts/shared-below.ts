@@ -56,7 +56,7 @@ export function deliveredAgain(loaded: LoadedProject, files: Files): Delivered {
   };
 }
 
-/** A path that another mount of the service covers stays covered. */
+/** Returns the mounts of the written paths in a copy, except those that another mount of the service covers. */
 function mountsInto(copy: Mount, all: readonly Mount[], written: readonly string[]): Mount[] {
   const inner = all.flatMap(({ target = '' }) =>
     target !== copy.target && isWithin(copy.target ?? '', target) ? target : [],

@@ -46,7 +46,7 @@ export function offerOf(
   return { path, entries: [], isComplete: false, isGlobal, isLocal: way === 'here', mount };
 }
 
-/** null: the containers mount the caller's own files. */
+/** Lists a writable path, and compares it with the nodes. null: the containers mount the caller's own files. */
 export async function listWritable(
   delivering: Delivering,
   path: string,
@@ -134,7 +134,7 @@ function writtenBelow(loaded: LoadedProject, path: string): Pick<Withheld, 'path
   return written.flatMap((one) => (isWithin(path, one) ? { path: one } : []));
 }
 
-/** For a path that is a database itself. One that is a single file starts empty on a node that lacks it. */
+/** The entries for a path that is itself a database. A single file starts empty on a node that lacks it. */
 async function asWithheldWhole(path: string, isLacking: () => Promise<boolean>): Promise<SentEntry[]> {
   const file = emptyFileAt(path);
   if (!(await isLacking())) return [{ ...emptyDir, claim: 'withheld' }];

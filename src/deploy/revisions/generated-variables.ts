@@ -101,7 +101,7 @@ function standIns(wanted: Wanted): Variables {
   return Object.fromEntries(wanted.map(({ name }) => [name, { value: standIn, isSecret: true }]));
 }
 
-/** Those that are not stored with the value that the project has got. */
+/** Finds the running values of `x-generate`. It skips a variable that the project has got from the stored ones. */
 async function runningValues(
   { deployment: { project }, source, environment }: LoadedProject,
   client: Client<unknown>,

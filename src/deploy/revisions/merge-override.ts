@@ -66,7 +66,7 @@ function asRevision({
   };
 }
 
-/** Only the command can run a provider, or send further files. */
+/** Refuses a merged project that has a provider or mounts further files, because only the command can handle those. */
 function requireComplete(sent: Deployment, merged: Omit<Deployment, 'options'>): void {
   const known = mountsOf(sent).map((one) => one.source);
   const [message] = [

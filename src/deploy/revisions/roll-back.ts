@@ -26,7 +26,7 @@ export type RollbackJob = {
   readonly timeoutMs: number | null;
 };
 
-/** These describe how a revision was deployed. */
+/** The variables that `formerValues` doesn't name, because they only describe how a revision was deployed. */
 const unnamed: readonly string[] = ['HOME', 'PWD', 'FLOTILLA_COMMIT', 'COMPOSE_DISABLE_ENV_FILE'];
 
 /**
@@ -78,7 +78,7 @@ export async function* rollBack(job: RollbackJob, client: Client<unknown>, login
   }
 }
 
-/** A revision whose files don't describe it can only be restored as a whole, so no setting may have changed since. */
+/** Restores a revision as a whole, because its files don't describe it. It refuses if a setting has changed since. */
 async function* asItWas(job: RollbackJob, client: Client<unknown>): Reporting {
   const { projectName: project, target, running, variables, override, isDryRun, timeoutMs } = job;
   const { source, number: revision } = target;
@@ -131,7 +131,7 @@ function generatedValues({
   );
 }
 
-/** A service may get `.env` as its env file. */
+/** Adds values to the `.env` of a revision, because a service may have that as its env file. */
 function withDotenvValues(
   revision: StoredRevision,
   values: Readonly<Record<string, string>>,
