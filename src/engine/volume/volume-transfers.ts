@@ -57,7 +57,7 @@ export type VolumeTransfers = {
   ) => Promise<void>;
   /** The directory with the received files, without links. Errors: ENGINE_VOLUME_COPY if it is gone. */
   readonly received: (incoming: Incoming) => Promise<string>;
-  /** Makes a new volume of the received files, at once and durably. One with files becomes `NAME.old`. */
+  /** Makes a volume of the received files, at once and durably. An existing one with files becomes `NAME.old`. */
   readonly makeVolume: (incoming: Incoming, labels: Labels) => Promise<void>;
   readonly discard: (incoming: Incoming) => Promise<void>;
   /** Gives a volume whose files were replaced a new time of creation, and these labels or else a new origin. */

@@ -31,7 +31,7 @@ import { VolumePlace } from './volume-place.ts';
 type Note = ValueOf<typeof noteShape>;
 const noteShape = object({ name: text, suffix: text, mark: optional(text) });
 
-/** The step of a former leader may still be running. */
+/** One lock for each place, because the step of a former leader may still be running. */
 const lockOf = derived((_engine: PlaceEngine) => keyedLock());
 
 /** In: the name of a volume, or a path. Errors: ENGINE_MOUNT_SOURCE. */

@@ -138,7 +138,7 @@ export class PathPlace implements OpenPlace {
     return tree;
   }
 
-  /** Reads the mounts, and refuses others than those of the mark: a missing disk would seem to have nothing to undo. */
+  /** Reads the mounts, and fails if they have changed since the mark: a missing disk would seem to need no undo. */
   async #treeOf(mark: string | undefined): Promise<FixedTree> {
     const tree = await fixedTreeOf(this.#own.path);
     if (mark?.startsWith(entriesPrefix) === true && markOf(tree) !== mark)

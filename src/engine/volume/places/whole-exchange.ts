@@ -6,7 +6,7 @@ import { placeFailure, type Swap } from './place.ts';
 
 /* Exchanges a directory or a file with the one beside it, in one step. The mark is the inode of the staged one. */
 
-/** null: there is no such volume. */
+/** The present files of a place, and those beside it. null: there is no such volume. */
 export type Pair = {
   readonly name: string;
   readonly path: string | null;
