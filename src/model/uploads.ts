@@ -3,8 +3,8 @@ import { integerFrom, listOf, object, oneOf, type Shape, struct, text } from '..
 import { bytesSize } from '../base/units.ts';
 
 /*
- * The files of `flotilla deploy`. Both sides sort their listings into the same groups, and compare the digests of those.
- * So they find a changed file without exchanging the whole listing.
+ * The files of `flotilla deploy`. Both sides sort their listings into the same groups, and compare the digests of
+ * those. So they find a changed file without exchanging the whole listing.
  */
 
 /** A file as Git would record it. `program`: a file with the x bit. `digest`: its SHA-256, or the target of a link. */

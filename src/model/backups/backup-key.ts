@@ -83,7 +83,7 @@ export function withStoredRecipes(project: Project): Project {
   return { ...project, volumes: Object.fromEntries(volumes) };
 }
 
-/** A volume's key in its long form, for which a name alone is short; null if it has neither. */
+/** A volume's `x-backup` as a mapping. A name alone stands for `{recipe: NAME}`. null: it has neither form. */
 function mappingOf(declared: Extensions | undefined): Readonly<Record<string, unknown>> | null {
   const given = declared?.[backupKey];
   if (typeof given === 'string') return { recipe: given };

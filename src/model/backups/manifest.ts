@@ -45,7 +45,7 @@ const part = object({
   origin: text,
   /** A bind mount of a single file. */
   isFile: optional(flag),
-  /** Of a path: those of the directories above it. Absent before 0.6.0. */
+  /** For a path: the owners of the directories above it. Absent before 0.6.0. */
   owners: optional(owners),
   /** `isReplicated`: it stands for the volumes of all replicas, and `name` is that in the compose file. */
   dump: optional(object({ dump: text, load: text, service: text, isReplicated: optional(flag) })),
@@ -77,7 +77,7 @@ export const manifest = object({
   options: optional(appOptions),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
-  /** Those of the project's files, and of the directories above them. Absent before 0.6.0. */
+  /** The owners of the project's files, and of the directories above them. Absent before 0.6.0. */
   projectOwners: optional(owners),
   hostnames: optional(listOf(slotHostname)),
   dataNodes: optional(dataNodes),

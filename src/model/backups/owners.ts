@@ -5,7 +5,7 @@ import { integer, mapOf, object, type ValueOf } from '../../base/shape.ts';
 export type Owners = ValueOf<typeof owners>;
 export const owners = mapOf(object({ uid: integer, gid: integer, mode: integer }));
 
-/** Only those of the directories above a path. */
+/** Picks the owners of the directories above a path. */
 export function ownersAbove(all: Owners, path: string): Owners {
   return Object.fromEntries(Object.entries(all).filter(([one]) => one !== path && isWithin(one, path)));
 }

@@ -200,7 +200,7 @@ function isAsSent(name: string, receipt: Receipt, node: PathOnNode): boolean {
   );
 }
 
-/** A changed x bit is a change. One that a container or an admin has set stays. */
+/** Whether a file has to get the project's x bit. A bit that a container or an admin has changed stays. */
 function needsMode(entry: SentEntry, isSet: boolean, receipt: Receipt | undefined): boolean {
   if (isExecutable(entry) === isSet || entry.claim === 'untracked') return false;
   return entry.claim === 'forced' || (receipt?.isExecutable ?? false) === isSet;

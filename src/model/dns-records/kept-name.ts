@@ -52,7 +52,9 @@ export function nodeOfAddress(
   );
 }
 
-/** The address of a removed node, once its record is gone. It only returns with a machine of that name. */
+/**
+ * Whether an address is that of a removed node, and its record is gone. It only returns with a machine of that name.
+ */
 export function isForgotten(
   nodes: readonly NodeObject[],
   address: PublicAddress,

@@ -57,7 +57,7 @@ export type FailedTrial = {
   readonly lacksSettings: boolean;
 };
 
-/** Whether the services of a failed trial have returned to the former code, and still have to get the present settings. */
+/** Whether the services of a failed trial have returned to the former code, but still lack the present settings. */
 export function awaitsSettings({ state, failure }: Release): boolean {
   return (
     state === 'failed' &&

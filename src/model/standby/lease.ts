@@ -13,10 +13,10 @@ import type { TaskObject } from '../task-object.ts';
 /** The longest lease. Nodes of version 0.5 always use it, so a leader of that version waits long enough for any. */
 export const leaseMsMax = 2 * 60_000;
 
-/** Longer than a slow election. A later stop would confirm more writes that the copy lacks. */
+/** The latest stop. It outlasts a slow election, and a later one would confirm more writes that the copy lacks. */
 const stopMsMax = 30_000;
 
-/** The leader needs a few seconds to find the node down, and the kill takes a few more. */
+/** How long before a failover the lease ends. Finding the node down takes a few seconds, and so does the kill. */
 const reserveMs = 15_000;
 
 /** The lease that ends shortly before a copy takes over. */

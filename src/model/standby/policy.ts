@@ -96,7 +96,9 @@ export function pathStandbyProblem(service: Extensions): KeyProblem | null {
 
 const defaults = { every: '1m', max_pause: '2s', failover: 'manual' } as const;
 const delayKey = 'failover_after';
-/** A leader of version 0.5 skips a key that begins with `x-`. Any other new key would make it delete the copy. */
+/**
+ * The key's name in a label. A leader of version 0.5 skips `x-` keys, and would delete the copy for any other new key.
+ */
 const delayKeyInLabel = `x-${delayKey}`;
 
 function readPolicy(given: unknown): StandbyPolicy | KeyProblem {

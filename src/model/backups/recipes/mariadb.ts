@@ -58,8 +58,8 @@ esac
 `;
 
 /**
- * The dump replaces the table of accounts, so the session keeps a copy of the chosen ones, and merges it back.
- * The server only reads that table at the last statement. Until then, health checks can log in as before.
+ * Loads the dump. That replaces the table of accounts, so the session keeps a copy of the chosen ones, and merges it
+ * back. The server only reads that table at the last statement. Until then, health checks can log in as before.
  */
 const loadAroundAccounts = `
 drops=$(for_databases 'DROP DATABASE')
@@ -78,7 +78,7 @@ SQL
 } | sql >/dev/null
 `;
 
-/** The dump has brought the system tables of its own version, which another series of the server has to convert. */
+/** Converts the system tables if the dump is from another series of the server. */
 const upgradeSystemTables = `
 series=$(sql -e "SELECT SUBSTRING_INDEX(VERSION(), '.', 2)")
 case $line in

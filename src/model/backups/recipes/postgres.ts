@@ -69,7 +69,7 @@ adapt_roles() {
 }
 `;
 
-/** A standby can't be written to, so the dump goes to the server that it follows. */
+/** Switches from a standby to the server that it follows, because a standby can't be written to. */
 const findPrimary = `
 for _ in 1 2 3; do
   [ "$(sql -d template1 -c 'SELECT pg_is_in_recovery()')" = t ] || break
