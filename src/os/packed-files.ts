@@ -44,8 +44,8 @@ export function packFiles(
 }
 
 /**
- * Packs these entries of a path as a checkout of Git has them: they belong to root, and a file's only mode is its x bit.
- * So the same files have one digest on every machine. null: the archive is larger than `packedBytesMax`.
+ * Packs these entries of a path as a checkout of Git has them: they belong to root, and a file's only mode is its x
+ * bit. So the same files have one digest on every machine. null: the archive is larger than `packedBytesMax`.
  */
 export function packAsCommitted(
   read: (name: string) => Uint8Array,

@@ -46,7 +46,7 @@ export async function isUnchangedSince(
   return isUnchanged(top);
 }
 
-/** The image of PostgreSQL sets the mode of its directory at each start, also if it then refuses the files. */
+/** Whether PostgreSQL has its data here. Its image sets the mode at each start, even if it then refuses the files. */
 async function isOfPostgres(path: string): Promise<boolean> {
   return (await lstat(join(path, 'PG_VERSION')).catch(() => null)) !== null;
 }

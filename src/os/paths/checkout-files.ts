@@ -36,7 +36,7 @@ export async function unignoredFiles(dir: string, env: Environment): Promise<Che
   }
 }
 
-/** null without a repository, and before its first commit. Errors: CLI_CHECKOUT. */
+/** Reads the commit of a checkout; null without a repository, and before its first commit. Errors: CLI_CHECKOUT. */
 export async function headOf(dir: string, env: Environment): Promise<Head | null> {
   if (!hasRepository(dir)) return null;
   const format = ['--no-show-signature', '--format=%H%n%an%n%s'];

@@ -30,7 +30,10 @@ const lengthBytes = 4;
 const pieceBytes = 256 * 1024;
 const headerBytesMax = 32 * 1024 * 1024;
 
-/** A file that has become shorter is filled up with zeros, so that the reader finds its digest wrong. */
+/**
+ * Returns the stream for these files. One that has become shorter is padded with zeros, so that the reader finds its
+ * digest wrong.
+ */
 export function packFiles(
   dir: string,
   header: string,
@@ -56,7 +59,7 @@ export function packFiles(
   return through(pieces(), createGzip({ level: 1, chunkSize: pieceBytes }));
 }
 
-/** An error of the source ends the result with that error. */
+/** Pipes a source through a transform, which also gets the source's error. */
 function through(
   source: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   transform: Transform,
@@ -83,7 +86,7 @@ export class FileUnpacker {
     return (await buffer(this.#take(sizeBytes))).toString();
   }
 
-  /** Also removes the directories that become empty, as Git does. */
+  /** Removes a file, and the directories that become empty, as Git does. */
   async remove(name: string): Promise<void> {
     await removeFile(`${this.#dir}/${name}`);
     for (let above = dirname(name); above !== '.'; above = dirname(above))

@@ -115,7 +115,7 @@ export function resolveHostPath(path: string): string {
   }
 }
 
-/** `outside`: a link that is not trusted leads out of the directory. */
+/** Opens a path in an own directory. `outside`: a link that is not trusted leads out of the directory. */
 function openInOwnDir(dir: string, path: string, creates: boolean): number | null | 'outside' {
   const inside = openBelow(openIfThere(dir), path.slice(dir.length), creates);
   const exit = inside === 'outside' ? trustedExit(dir, path) : null;
@@ -142,7 +142,7 @@ function openBelow(root: number | null, rest: string, creates: boolean): number 
   }
 }
 
-/** NOTE: a container may have put a link there since the path was resolved. */
+/** Opens a path without following links, because a container may have put one there since the path was resolved. */
 function openWithoutLinks(path: string): number | null {
   const root = openSync('/', openFlags.path);
   try {

@@ -196,7 +196,7 @@ function hintsFor(address: string, isJustCreated: boolean): readonly Hint[] {
   ];
 }
 
-/** Restic also says "wrong password" if it can't list the repository's keys, as with a bucket in the host. */
+/** The hint for "wrong password". Restic also says that if it can't list the keys, as with a bucket in the host. */
 function passwordHint(address: string, isJustCreated: boolean): string {
   const meant = withoutBucketInHost(address);
   if (meant !== null)
@@ -207,7 +207,7 @@ function passwordHint(address: string, isJustCreated: boolean): string {
     : 'give the password with which this repository was created, which may have been in an attempt that failed';
 }
 
-/** Each provider refuses a key in other words, but all report a missing file or bucket alike. */
+/** Whether S3 seems to have refused the key. Each provider has other words for that, so this rules out other causes. */
 function isRefusalOfS3(text: string): boolean {
   const isAtStart =
     /Is there a repository|create (?:repository|key in repository)|Stat\(<config|List\(key/;
