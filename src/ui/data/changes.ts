@@ -25,8 +25,8 @@ let lastId = 0;
 export type Started = { readonly ended: Promise<Change> };
 
 /**
- * Runs a change, and shows its progress. It stays in view if it fails or warns. `isKept` is for work on data, which stays
- * in view until the next change. Leaving the page would undo such work, so the browser asks first.
+ * Runs a change, and shows its progress. It stays in view if it fails or warns. `isKept` is for work on data, which
+ * stays in view until the next change. Leaving the page would undo such work, so the browser asks first.
  */
 export function startChange(
   title: string,

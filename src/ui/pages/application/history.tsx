@@ -216,7 +216,7 @@ function Risks({ project, to }: Omit<Pair, 'from'>): ReactNode {
 
 type Pair = { readonly project: string; readonly from: Revision | undefined; readonly to: Revision };
 
-/** `hasSameSettings`: the two revisions only differ in their code, so their differences are what the rollback undoes. */
+/** `hasSameSettings`: the revisions only differ in their code, so the rollback undoes all their differences. */
 function RollBack({
   project,
   source,

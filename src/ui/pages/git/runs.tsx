@@ -70,7 +70,7 @@ export function Runs({ source }: Props): ReactNode {
   );
 }
 
-/** A run has the number of the revision that it has made, as in the history. */
+/** Describes a run. It shows the number of the revision that the run has made, as the history does. */
 function summaryOf(
   { number, commit, tag, subject, message }: GitRun,
   revisions: readonly Revision[],
