@@ -24,7 +24,9 @@ export type Git = DaemonControls['git'] & {
   readonly close: () => Promise<void>;
 };
 
-/** Deploy on push. Its code is loaded for the first repository or upload, and its port is open while one has a webhook. */
+/**
+ * Deploy on push. Its code is loaded for the first repository or upload, and its port is open while one has a webhook.
+ */
 export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Dispatch): Git {
   const { manager, queries, log } = parts;
   const { webhookListen: address } = config;
