@@ -42,7 +42,7 @@ export async function* deploy(
   const loaded = yield* loadGenerating(
     opened,
     { ...deployment, isStack, contents: { withDependencies: !deployment.noDeps } },
-    { client, isTrial: (options.mode ?? 'change') !== 'change' },
+    { client, isDryRun: (options.mode ?? 'change') !== 'change' },
   );
   yield* deployLoaded(loaded, { ...options, isStack }, client);
 }

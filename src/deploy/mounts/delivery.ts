@@ -21,7 +21,7 @@ import {
 } from './laptop-files.ts';
 import { allMountsOf, isOfProject, mountsOf, partlyWritten, type Delivering } from './project-mounts.ts';
 import { compare, type Offer, withContents } from './sending.ts';
-import { type Delivered, warnOfNewSights, withWrittenBelow } from './shared-below.ts';
+import { type Delivered, warnOfNewlyVisibleData, withWrittenBelow } from './shared-below.ts';
 import { typedEntries } from './typed-files.ts';
 import { without } from './withheld.ts';
 import { type Listing, listWritable, offerOf, packWritable } from './writable-paths.ts';
@@ -121,7 +121,7 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
   }
   const { project, workingDir } = loaded.deployment;
   if (shared.size > 0 && !isLenient)
-    yield* warnOfNewSights(workingDir, shared, await runningRevision(project.name, access));
+    yield* warnOfNewlyVisibleData(workingDir, shared, await runningRevision(project.name, access));
   const undelivered = [...findings, ...judged].flatMap(({ offer, answers, unsent: reason }) =>
     reason !== undefined && answers.length > 0 && !isShell ? mountName(offer.path, workingDir) : [],
   );

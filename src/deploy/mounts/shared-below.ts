@@ -70,7 +70,7 @@ function mountsInto(copy: Mount, all: readonly Mount[], written: readonly string
 }
 
 /** Warns if the running containers have such a copy without the written paths, as version 0.4 has deployed it. */
-export async function* warnOfNewSights(
+export async function* warnOfNewlyVisibleData(
   workingDir: string,
   below: ReadonlyMap<string, readonly string[]>,
   running: StoredRevision | null,

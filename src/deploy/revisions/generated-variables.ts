@@ -19,7 +19,7 @@ export type Generating = {
   readonly client: Client<unknown> | null;
   readonly set?: VariableSet | undefined;
   /** Nothing is stored, as for a plan. A variable that would be generated gets a stand-in. */
-  readonly isTrial?: boolean;
+  readonly isDryRun?: boolean;
 };
 
 const standIn = 'to-be-generated';
@@ -65,7 +65,7 @@ export async function* loadGenerating(
 
 type Wanted = ReturnType<typeof generatedVariablesIn>;
 
-type Trial = {
+type FirstLoad = {
   readonly loaded: LoadedProject;
   /** The warnings of the loader. They are held back, because the project may be loaded again. */
   readonly events: readonly DeployEvent[];
@@ -77,7 +77,7 @@ async function* loadWithStandIns(
   source: ProjectSource,
   options: LoadOptions,
   required: Wanted = [],
-): Reporting<Trial> {
+): Reporting<FirstLoad> {
   const events: DeployEvent[] = [];
   const loading = loadProject(
     required.length === 0 ? source : withVariables(source, standIns(required)),
@@ -143,12 +143,12 @@ function changeWarning(
 async function* take(
   project: Project,
   taken: readonly Running[],
-  { client, isTrial }: Asking,
+  { client, isDryRun }: Asking,
 ): Reporting<Variables> {
   const variables = Object.fromEntries(
     taken.map(({ name, value }) => [name, { value, isSecret: true }]),
   );
-  if (taken.length === 0 || isTrial === true) return variables;
+  if (taken.length === 0 || isDryRun === true) return variables;
   await client.call(changeVariables, { project: project.name, body: { variables } });
   const names = Object.keys(variables);
   yield { kind: 'generated', text: `Stored the running value as the secret ${variablesText(names)}` };
@@ -158,9 +158,9 @@ async function* take(
 async function* generate(
   project: Project,
   wanted: Wanted,
-  { client, set, isTrial }: Asking,
+  { client, set, isDryRun }: Asking,
 ): Reporting<Variables> {
-  if (wanted.length === 0 || isTrial === true) return standIns(wanted);
+  if (wanted.length === 0 || isDryRun === true) return standIns(wanted);
   const names = [...new Set(wanted.map((one) => one.name))];
   const owners = set === 'tests' ? [] : wanted.map((one) => one.service);
   await client.call(generateVariables, {

@@ -34,7 +34,7 @@ export async function withOverride(job: MergeJob, client: Client<unknown>): Prom
   const isStack = sent.loadedFrom?.isStack === true;
   const source = fromRevision(asRevision(sent), { cwd: '/', env: {}, projectName, variables, override });
   const loading = { ...options, isStack, contents: { withDependencies: !options.noDeps } };
-  const loaded = await lastOf(loadGenerating(source, loading, { client, isTrial: isDryRun }));
+  const loaded = await lastOf(loadGenerating(source, loading, { client, isDryRun }));
   requireComplete(sent, loaded.deployment);
   const { deployment, notes } = deliveredAgain(loaded, sent.files ?? {});
   const { project } = isStack ? asStack(deployment.project) : deployment;
