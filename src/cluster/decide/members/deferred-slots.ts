@@ -1,3 +1,4 @@
+import { firstOf } from '../../../base/units.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isJob } from '../../../model/services/service-kinds.ts';
 import { updatePolicyOf } from '../../../model/services/update-policy.ts';
@@ -111,9 +112,6 @@ export function sparingText(view: View, service: ServiceObject): string | null {
   return `it only replaces ${namesOf(spared)} after ${lost}, because each replica has its own data`;
 }
 
-const namedMax = 5;
-
 function namesOf(all: readonly { readonly containerName: string }[]): string {
-  const names = all.slice(0, namedMax).map((one) => one.containerName);
-  return `${names.join(', ')}${all.length > namedMax ? ` and ${all.length - namedMax} more` : ''}`;
+  return firstOf(all.map((one) => one.containerName));
 }
