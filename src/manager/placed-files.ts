@@ -14,11 +14,8 @@ import { fillKey, partKey, seedKey } from '../model/data/file-keys.ts';
 import type { Records } from './records.ts';
 import type { PlacedList } from '../model/data/placed-files.ts';
 import { decideFormerFiles, type FormerFiles } from '../cluster/decide/locations/former-files.ts';
-import { listsOfShell } from '../cluster/decide/locations/shell-files.ts';
 
 /* What the leader reads and writes while it places files. This is not among the queries, so it is loaded on demand. */
-
-export { listsOfShell, type Placing };
 
 /** An archive in base64, in parts. */
 type Parts = readonly string[];

@@ -1,4 +1,5 @@
 import { randomHexId } from '../../base/ids.ts';
+import { firstOf } from '../../base/units.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
 import { chooseTag, type TagChoice } from '../../model/git-tags.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
@@ -125,9 +126,8 @@ export class Remote {
 }
 
 function passedOverText(tags: readonly string[]): string {
-  const more = tags.length > namedTagsMax ? ` and ${tags.length - namedTagsMax} more` : '';
   return (
-    `Passed over, as pre-releases or names without a version: ${tags.slice(0, namedTagsMax).join(', ')}${more}. ` +
+    `Passed over, as pre-releases or names without a version: ${firstOf(tags, namedTagsMax)}. ` +
     'To deploy such a tag, give it to `flotilla git sync` with --ref'
   );
 }

@@ -3,9 +3,9 @@ import { isWithin, withParents } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { firstOf } from '../../base/units.ts';
 import type { DataMove } from '../../model/data/data-hold.ts';
-import { projectDirsOf } from '../../model/data/mount-kinds.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
 import type { Context } from '../context.ts';
+import { isProjectPath } from '../../cluster/decide/locations/mounts.ts';
 import { unlistedPaths } from '../../cluster/lower/project-files.ts';
 
 /**
@@ -21,12 +21,9 @@ export async function refuseLeftFiles(
   const projectNames = new Set(
     group.serviceIds.flatMap((id) => queries.get('service', id)?.projectName ?? []),
   );
-  const unlisted = [...projectNames].flatMap((name) => {
-    const dirs = projectDirsOf(queries.get('project', name) ?? { workingDir: '' });
-    return unlistedPaths(queries.services(name)).filter((path) =>
-      dirs.some((dir) => isWithin(dir, path)),
-    );
-  });
+  const unlisted = [...projectNames].flatMap((name) =>
+    unlistedPaths(queries.services(name)).filter((path) => isProjectPath(queries.view(), name, path)),
+  );
   const arriving = new Set(moved.flatMap(withParents));
   for (const path of arriving) {
     if (moved.includes(path) || !unlisted.some((one) => isWithin(one, path))) continue;

@@ -13,7 +13,8 @@ import { notPermitted } from '../confine/refusal.ts';
 import type { ManagerContext } from '../context.ts';
 import { noteLinksOnNodes } from '../own-dirs/links.ts';
 import { placesOf } from './places.ts';
-import { listsOfShell } from '../../manager/placed-files.ts';
+import { isOverlapping } from '../../cluster/decide/locations/mounts.ts';
+import { listsOfShell } from '../../cluster/decide/locations/shell-files.ts';
 import { supports } from '../../model/node-version.ts';
 
 type Place = { readonly path: string; readonly ownDir?: string };
@@ -106,5 +107,5 @@ function nodesWith({ queries }: ManagerContext, project: string, path: string): 
         data.some((one) => one.projectName === project && one.kind === 'path' && matches(one.source)),
       );
   const exact = having((one) => one === path);
-  return exact.length > 0 ? exact : having((one) => isWithin(one, path) || isWithin(path, one));
+  return exact.length > 0 ? exact : having((one) => isOverlapping(one, path));
 }

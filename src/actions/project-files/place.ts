@@ -3,11 +3,11 @@ import { receiveProjectFiles } from '../../api/project-files.ts';
 import { messageOf } from '../../base/app-error.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
+import type { Placing } from '../../cluster/decide/locations/placed-files.ts';
+import { listsOfShell } from '../../cluster/decide/locations/shell-files.ts';
 import {
   allDuePlacings,
   inputOf,
-  listsOfShell,
-  type Placing,
   type PlacingInput,
   recordPlacing,
 } from '../../manager/placed-files.ts';

@@ -1,6 +1,7 @@
 import { packSentFilesOnNode, receiveProjectFiles } from '../../api/project-files.ts';
 import { isWithin } from '../../base/absolute-path.ts';
-import { listsOfShell, recordFormerFiles } from '../../manager/placed-files.ts';
+import { listsOfShell } from '../../cluster/decide/locations/shell-files.ts';
+import { recordFormerFiles } from '../../manager/placed-files.ts';
 import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { UnlistedChange } from '../../model/data/placed-files.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
