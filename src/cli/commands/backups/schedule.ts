@@ -162,8 +162,14 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
 function settingValuesOf(options: Parsed['options']): Readonly<Record<string, unknown>> {
   const texts = given(options, { timezone: 'timezone', dump: 'dump', container: 'container' });
   const check = checkOf(options);
-  const rehearse = check !== undefined || options['rehearse'] === true ? {} : undefined;
-  return { ...options, ...texts, check, rehearse, maxPause: pauseOf(options).maxPauseMs };
+  const rehearsal = check !== undefined || options['rehearse'] === true ? {} : undefined;
+  return {
+    ...options,
+    ...texts,
+    check,
+    [optionKeyOf('rehearse')]: rehearsal,
+    maxPause: pauseOf(options).maxPauseMs,
+  };
 }
 
 function checkOf(options: Parsed['options']): RehearsalPlan['check'] {
