@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { isWithin } from '../../src/base/absolute-path.ts';
 import { ownDataPlaces } from '../../src/model/data/find-own-data.ts';
+import { serverFilesIn } from '../../src/model/data/database-server.ts';
 import { publicDatabase } from '../../src/model/data/public-database.ts';
 import { fc } from '../property.ts';
 
@@ -71,4 +72,17 @@ test.for([
   expect(
     publicDatabase('shop', ['db', { image: 'mongo:8', ports: [{ target: 1 }], ...keys }]) !== null,
   ).toBe(isPublic);
+});
+
+test.for([
+  [{ image: 'redis-demo-web', build: {} }, false],
+  [{ image: 'team/mongoose-blog' }, false],
+  [{ image: 'netcdf-viewer' }, false],
+  [{ image: 'shop-redis:3f2a', build: {} }, true],
+  [{ image: 'redis/redis-stack-server' }, true],
+] as const)('%j counts as a database: %s', ([service, isDatabase]) => {
+  expect(publicDatabase('shop', ['one', { ...service, ports: [{ target: 1 }] }]) !== null).toBe(
+    isDatabase,
+  );
+  expect(serverFilesIn(service, { source: 'files', target: '/data' }) !== null).toBe(isDatabase);
 });

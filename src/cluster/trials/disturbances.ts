@@ -15,7 +15,7 @@ import { allOf, get, servicesOfProject, tasksOfService, type View } from '../sta
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { isReliable, stateOf } from '../view/remote-tasks.ts';
 import { beginningOf } from '../../model/revisions/trial.ts';
-import { isDatabaseImage } from '../../model/data/database-files.ts';
+import { runsDatabase } from '../../model/data/database-files.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
 import { keepsProgramSince } from '../decide/releases/same-program.ts';
 
@@ -99,8 +99,7 @@ export function supportingServices(
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (isRouted(service)) return false;
-  // The name of a built image, such as shop-redis-worker, comes from its service.
-  if (service.spec.build === undefined && isDatabaseImage(service.spec.image ?? '')) return true;
+  if (runsDatabase(service.spec)) return true;
   return hasData(view, service) && keepsProgramSince(view, previous, service.name);
 }
 

@@ -58,7 +58,7 @@ const families = {
     /postg(?!rest)|pgvector|timescale/,
     /^(?:\/var\/lib\/(?:postgresql|pgsql)(?:\/\d+)?(?:\/data|\/docker|\/main)?(?:\/pgdata)?|(?:\/home\/postgres)?\/pgdata(?:\/data)?)$/,
   ],
-  mongo: [/mongo/, /^\/data(?:\/db|\/configdb)?$/],
+  mongo: [/mongo(?!ose)/, /^\/data(?:\/db|\/configdb)?$/],
   mysql: [/mysql|mariadb|percona/, /^\/var\/lib\/mysql(?:\/data)?$/],
   redis: [/redis|valkey|keydb/, /^(?:\/data|\/var\/lib\/redis)$/],
   clickhouse: [/clickhouse/, /^\/var\/lib\/clickhouse$/],
@@ -68,7 +68,7 @@ const families = {
   cassandra: [/cassandra/, /^\/var\/lib\/cassandra(?:\/data)?$/],
   neo4j: [/neo4j/, /^(?:\/var\/lib\/neo4j)?\/data$/],
   rabbitmq: [/rabbitmq/, /^\/var\/lib\/rabbitmq(?:\/mnesia)?$/],
-  etcd: [/etcd/, /^(?:\/var\/lib\/etcd|\/etcd-data|\/data)$/],
+  etcd: [/etcd(?!f)/, /^(?:\/var\/lib\/etcd|\/etcd-data|\/data)$/],
   prometheus: [/prometheus/, /^(?:\/prometheus(?:\/data)?|\/var\/lib\/prometheus|\/data)$/],
 } as const;
 
@@ -83,6 +83,20 @@ export function databaseFamilyOf(image: string): string | null {
 
 export function isDatabaseImage(image: string): boolean {
   return familyOf(image) !== undefined;
+}
+
+/**
+ * Whether a service runs a well-known database. The name of a built image begins with that of its application, so only
+ * its last word counts: `shop-postgres` is a database, and `postgres-demo-web` is not.
+ */
+export function runsDatabase({
+  image = '',
+  build,
+}: {
+  readonly image?: string;
+  readonly build?: unknown;
+}): boolean {
+  return isDatabaseImage(build === undefined ? image : programOf(image).replace(/^.*[-_]/, ''));
 }
 
 /** Whether a well-known database keeps its files at this target. Its directories for dumps and scripts don't count. */

@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import type { Service } from '../project.ts';
-import { databaseFamilyOf, isDatabaseMount } from './database-files.ts';
+import { databaseFamilyOf, isDatabaseMount, runsDatabase } from './database-files.ts';
 
 /** A server's program, where a command line or a script has a command. In `psql -U postgres`, it is an argument. */
 const serverCommand = new RegExp(
@@ -18,13 +18,15 @@ const fileOptions = /(?<= |^)(?:-D|--(?:dir|dbfilename|data-?dir|dbpath|storage\
  * same files. null: the mount has no data directory, or the service runs another program, as a backup sidecar does.
  */
 export function serverFilesIn(
-  { image = '', entrypoint, command, environment }: Service,
+  { image = '', build, entrypoint, command, environment }: Service,
   { source, target }: { readonly source: string; readonly target: string },
 ): string | null {
   const family = databaseFamilyOf(image);
   const line = [...(entrypoint ?? []), ...(command ?? [])].join(' ');
   const isServer = line === '' || line.startsWith('-') || serverCommand.test(line);
   if (family === null || !isServer || onlyPrints.test(line)) return null;
+  // Any application may keep its files in /data.
+  if (target === '/data' && !runsDatabase({ image, build }) && !serverCommand.test(line)) return null;
   const dir =
     family === 'postgres' ? cleanPath(environment?.['PGDATA'] ?? '/var/lib/postgresql/data') : '';
   const hasDir = dir !== '' && isWithin(target, dir);

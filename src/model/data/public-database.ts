@@ -1,5 +1,5 @@
 import type { Service } from '../project.ts';
-import { isDatabaseImage } from './database-files.ts';
+import { runsDatabase } from './database-files.ts';
 
 /** Describes a database that is published on all addresses; null if it is not, or if `x-public` accepts that. */
 export function publicDatabase(
@@ -9,8 +9,7 @@ export function publicDatabase(
   const open = (service.ports ?? []).filter(({ host_ip: ip = '' }) =>
     ['', '0.0.0.0', '::'].includes(ip),
   );
-  if (open[0] === undefined || service['x-public'] === true || !isDatabaseImage(service.image ?? ''))
-    return null;
+  if (open[0] === undefined || service['x-public'] === true || !runsDatabase(service)) return null;
   const { target, published = '' } = open[0];
   return {
     cause: `the database ${name} publishes port ${published || target} on all addresses, so other machines can connect to it`,
