@@ -16,7 +16,7 @@ function viewOf(command: string, application: string): FixPart | undefined {
       `${application}/logs?of=replaced`,
     ],
     [/^(?:compose -p \S+|service) logs|^logs -p /, 'the log', `${application}/logs`],
-    [/^compose -p \S+ history$/, 'the history', `${application}/history`],
+    [/^compose -p \S+ history$|^app history -p \S+$/, 'the history', `${application}/history`],
     [/^job logs /, 'the last run of the job', `${application}/jobs`],
     [/^why /, 'the page of the application', application],
     [/^backup history /, 'the page Backups', '/backups'],
