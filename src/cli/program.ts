@@ -30,7 +30,7 @@ const linkedCommands: readonly string[] = (
 /** The same for single commands of a group. `swarm leave` and `volume rm` are not among them. */
 const linkedVerbs: Readonly<Record<string, readonly string[]>> = {
   swarm: ['init', 'join-token', 'unlock', 'update', 'upgrade'],
-  volume: ['accept-loss', 'move', 'promote', 'put-back', 'restore'],
+  volume: ['accept-loss', 'backup', 'move', 'promote', 'put-back', 'restore'],
 };
 
 /** The commands that are refused on Windows, because they need the file modes or programs of Linux or macOS. */
