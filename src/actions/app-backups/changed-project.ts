@@ -38,6 +38,7 @@ export function warnOfChangedProject(
   const isHere =
     !isLimited(user) &&
     isConfined !== true &&
+    saved.isRemote !== true &&
     (queries.get('project', name)?.nodeId ?? nodeId) === nodeId;
   const dir = projectDirOf(saved);
   const presentOf = (path: string): string | null | undefined => {
