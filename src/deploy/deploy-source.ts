@@ -21,6 +21,7 @@ import { loadGenerating } from './revisions/generated-variables.ts';
 import { rollBack, type RollbackJob } from './revisions/roll-back.ts';
 import { type MergeJob, withOverride } from './revisions/merge-override.ts';
 import type { Deployment } from '../model/deployment.ts';
+import type { OverrideChange } from '../model/revisions/override.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 
@@ -47,8 +48,8 @@ export async function* deploySourceJob(
   job: SourceJob | AdditionsJob | OverrideJob | RollbackJob | MergeJob,
   client: Client<unknown>,
   logins: Logins,
-): AsyncGenerator<SourceEvent | { readonly deployment: Deployment }, void, undefined> {
-  if ('additions' in job) return await addToOverrideFile(job, client);
+): AsyncGenerator<SourceEvent | OverrideChange | { readonly deployment: Deployment }, void, undefined> {
+  if ('additions' in job) return yield await addToOverrideFile(job, client);
   if ('sent' in job) return yield { deployment: await withOverride(job, client) };
   const mode = 'mode' in job ? job.mode : null;
   const events =

@@ -1,6 +1,7 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { RecordTable } from '../../manager/records.ts';
+import { optionCommand } from '../../model/app-options.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
 import {
   type CommitEvent,
@@ -19,6 +20,7 @@ import type { Context, ManagerParts } from '../context.ts';
 import { missingPermits, permitCommand } from '../../model/confine/permits.ts';
 import { defaultDirOf } from '../confine/own-dir.ts';
 import { openJail, startSourceProcess } from '../projects/source-process.ts';
+import { settlementsOf, undoSettlement } from '../revisions/settled-options.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
 import { isUnreachable } from './fetch-commit.ts';
@@ -132,6 +134,7 @@ export class CommitRun {
       this.log.add(
         `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if this version fails, it is taken back`,
       );
+    await this.#endSettlement(ended);
     await this.#tidyImages();
     await this.#store({ ending: undefined, ...ended, endedMs: clock.nowMs() });
     if (ended.state !== 'deployed' && ended.state !== 'failed') return;
@@ -202,6 +205,7 @@ export class CommitRun {
       { ...place, isUpload: !isOfRepository(this.#run()) },
     );
     this.#hideVariables();
+    settlementsOf(this.#parts.queries).delete(project);
     const lent = access.lend({
       name: `git:${project}`,
       role: 'deployer',
@@ -315,6 +319,24 @@ export class CommitRun {
     if (!isOfOther && release.startedMs >= (this.#run().startedMs ?? Infinity))
       this.#releaseId = release.id;
     return this.#releaseId;
+  }
+
+  /** Takes the additions of a run that has not deployed them out of the override file. */
+  async #endSettlement({ state }: End): Promise<void> {
+    const { project } = this;
+    const { queries, manager } = this.#parts;
+    const made = settlementsOf(queries).get(project);
+    // A later run has replaced the entry with its own.
+    if (this.#runs().some((one) => one.number > this.number && one.state === 'running')) return;
+    settlementsOf(queries).delete(project);
+    if (made === undefined || state === 'deployed') return;
+    if (!(await manager.records.edit((table) => undoSettlement(table, queries, { ...made, project }))))
+      return this.log.add('The override file keeps what --with and --volume have added');
+    const subject = { owner: project, isUpload: !isOfRepository(this.#run()) };
+    this.log.add(
+      'The override file is as before, and the next run tries its additions again. To do without them: ' +
+        optionCommand(subject, "--with '' --volume ''"),
+    );
   }
 
   async #tidyImages(): Promise<void> {

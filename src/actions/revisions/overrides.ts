@@ -5,6 +5,7 @@ import type { Queries } from '../../manager/queries.ts';
 import {
   type DatabaseKind,
   databaseNames,
+  type OverrideChange,
   overrideCharsMax,
   overrideRecords,
 } from '../../model/revisions/override.ts';
@@ -18,6 +19,7 @@ import { clusterGap, warningOf } from '../../model/node-version.ts';
 import { requestRun } from '../git/records.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { runSourceJob } from '../projects/sources.ts';
+import { settlementsOf } from './settled-options.ts';
 import { overrideOf } from './variables.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { databaseFamilyOf } from '../../model/data/database-files.ts';
@@ -62,7 +64,9 @@ export const overrideActions: readonly Action[] = [
     async ({ queries, records, daemon }, { project, body: { additions, settled } }, { signal }) => {
       checkOwner(queries, project);
       const job = { projectName: project, additions, env: daemon.clientEnv };
-      if (additions.length > 0) for await (const _ of runSourceJob(job, signal));
+      if (additions.length > 0)
+        for await (const change of runSourceJob<OverrideChange>(job, signal))
+          settlementsOf(queries).set(project, { ...change, additions, settled });
       return records.edit((table) => {
         const left = (key: 'volumes' | 'databases'): string[] => [
           '',

@@ -8,6 +8,7 @@ import {
   type DatabaseKind,
   databaseNames,
   type OverrideAddition,
+  type OverrideChange,
   type OverrideEdit,
   overridePath,
 } from '../../model/revisions/override.ts';
@@ -102,7 +103,7 @@ export type AdditionsJob = Omit<OverrideJob, 'edit'> & {
 export async function addToOverrideFile(
   { projectName, additions }: AdditionsJob,
   client: Client<unknown>,
-): Promise<void> {
+): Promise<OverrideChange> {
   const { text: stored = null } = await client.call(readOverride, { project: projectName });
   let text = stored ?? '';
   for (const one of additions) {
@@ -113,6 +114,7 @@ export async function addToOverrideFile(
     project: projectName,
     body: { text, replaces: stored, isOfRun: true },
   });
+  return { text, replaces: stored };
 }
 
 async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {

@@ -69,3 +69,6 @@ export const overrideAddition = variants('kind', {
   }),
   volume: object({ kind: oneOf('volume'), path: text, service: composeName }),
 });
+
+/** The text of an override file after an edit, and before it. */
+export type OverrideChange = { readonly text: string; readonly replaces: string | null };
