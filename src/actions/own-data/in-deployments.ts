@@ -1,9 +1,22 @@
 import { findOwnData, saveOwnData } from '../../api/own-data.ts';
+import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { waitUntil } from '../../base/wait-until.ts';
-import { keptAdvice } from '../../model/data/data-hold.ts';
-import { type OwnData, ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
-import { isLinkedFile, keepsData, linkedSuffix, settingsOwnerOf } from '../../model/generated-keys.ts';
+import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
+import {
+  type OwnData,
+  ownDataAdvice,
+  ownDataLabels,
+  ownDataText,
+  savedCopiesMax,
+} from '../../model/data/own-data.ts';
+import {
+  isLinkedFile,
+  keepDataKey,
+  keepsData,
+  linkedSuffix,
+  settingsOwnerOf,
+} from '../../model/generated-keys.ts';
 import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { nodeGap } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -32,6 +45,7 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
   const others = (await ownDataOf(context, keepingTasks(admitted))).filter(
     (one) => one.isKept && !takings.some(({ data }) => data.keptAs === one.keptAs),
   );
+  for (const one of others) refuseMoreCopies(admitted, one);
   const before = [...others, ...takings.map((one) => one.data)];
   const running = takings.filter(
     ({ task }) => task.desired === 'running' && task.status.state !== 'exited',
@@ -58,6 +72,33 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
       context.queries.get('task', task.id)?.desired === 'stopped';
     if (running.some(isLeft)) await control.start({ ...scope, isAlone: true });
   }
+}
+
+/**
+ * Refuses a new commit that would save a path once too often. Rollbacks, changes of settings and the applications of
+ * 0.5.0, which lack the key, still pass. Errors: BASE_LIMIT.
+ */
+export function refuseMoreCopies(admitted: Admitted, data: OwnData): void {
+  const { project, commit, redeploy } = admitted.deployment;
+  const hasKey = project.services[data.serviceName]?.[keepDataKey] === true;
+  if (commit === undefined || redeploy !== undefined || !hasKey) return;
+  const copies = admitted.context.queries
+    .all('volume')
+    .filter((one) => one.ownerName === project.name && one.desired === 'present' && isOldCopy(one))
+    .filter((one) => one.labels[ownDataLabels.path] === data.path);
+  if (copies.length < savedCopiesMax) return;
+  throw new AppError({
+    code: 'BASE_LIMIT',
+    message: `${copies.length} kept volumes have former files of ${data.path}, and this deployment would add another`,
+    hint:
+      `${adviceFor(admitted, data)}; or remove some that flotilla volume ls --kept lists; if the files don't ` +
+      `matter, give ${data.serviceName} \`${keepDataKey}: false\` in the override file`,
+  });
+}
+
+function adviceFor({ context, deployment: { project } }: Admitted, data: OwnData): string {
+  const isUpload = isLastUploaded(context.queries.record(runRecords, project.name)?.value);
+  return ownDataAdvice(data, { service: project.services[data.serviceName], isUpload });
 }
 
 /** Workers and migrations come last, so that a volume gets the files of the server. */
@@ -145,9 +186,6 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     deployment: { project },
   } = admitted;
   const { queries, store, clock } = context;
-  const isUpload = isLastUploaded(queries.record(runRecords, project.name)?.value);
-  const adviceFor = (one: OwnData): string =>
-    ownDataAdvice(one, { service: project.services[one.serviceName], isUpload });
   const warning = (message: string): ChangeEvent => ({
     kind: 'warning',
     code: 'CLUSTER_DATA_OUTSIDE_VOLUME',
@@ -170,9 +208,9 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     );
     yield warning(
       `the new container lacks the files that ${one.containerName} had written to ${one.path}. They are in a kept volume. ` +
-        `${isMounted === true ? '' : `The path has no volume yet; ${adviceFor(one)}. `}${keptAdvice(one.keptAs)}`,
+        `${isMounted === true ? '' : `The path has no volume yet; ${adviceFor(admitted, one)}. `}${keptAdvice(one.keptAs)}`,
     );
   }
   for (const one of await ownDataOf(context, keepingTasks(admitted)))
-    yield warning(`the next deployment starts without ${ownDataText(one)}; ${adviceFor(one)}`);
+    yield warning(`the next deployment starts without ${ownDataText(one)}; ${adviceFor(admitted, one)}`);
 }

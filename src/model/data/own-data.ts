@@ -26,6 +26,9 @@ export const ownDataShape = named(
 /** The labels of a volume with such data: where it was, and which run of which container it is complete for. */
 export const ownDataLabels = { path: 'io.flotilla.written-at', run: 'io.flotilla.written-by' } as const;
 
+/** How many kept volumes a path can have before new versions are refused. Each may be the only copy of its files. */
+export const savedCopiesMax = 10;
+
 export function ownDataText({ path, example, containerName }: OwnData): string {
   return `${path}${example === path ? '' : ` (with ${example})`} in ${containerName}, outside of any volume`;
 }
