@@ -191,3 +191,9 @@ test('a command that waits for an earlier update fails if that is rolled back', 
   world.settle(2000);
   await expect(end).rejects.toMatchObject({ code: 'CLUSTER_UPDATE_FAILED' });
 });
+
+test('a container that is stopped for being unhealthy has failed, unless another one is still starting', () => {
+  const ended = { state: 'stopping', health: 'unhealthy' } as const;
+  expect(verdictOn(ended, {})).toContain('is unhealthy');
+  expect(verdictOn(ended, { health: 'starting' })).not.toContain('is unhealthy');
+});

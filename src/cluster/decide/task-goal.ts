@@ -106,7 +106,7 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       message: `container ${task.containerName} exited (${status.exitCode ?? '?'})`,
       ...seeLogs(task.containerName),
     };
-  if (isRunningAsDesired(task) && status.health === 'unhealthy')
+  if (status.health === 'unhealthy' && (isRunningAsDesired(task) || isEndedByPolicy(view, task)))
     return {
       code: 'CLUSTER_TASK_FAILED',
       message: `container ${task.containerName} is unhealthy`,
@@ -121,6 +121,17 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
     message: `container ${task.containerName} ${deafness}`,
     hint: 'check the port in x-ingress, and that the program listens on 0.0.0.0',
   };
+}
+
+/** A restart policy stops an unhealthy container at once, so its node never reports it as running and unhealthy. */
+function isEndedByPolicy(view: View, task: TaskObject): boolean {
+  const { desired, status } = task;
+  const service = serviceOf(view, task);
+  const isStopping =
+    desired === 'running' && status.desired === 'running' && status.state === 'stopping';
+  return (
+    isStopping && service !== undefined && hasRestarted(service, task) && !isAnyStarting(view, task)
+  );
 }
 
 /** The IDs of jobs with a container that has a node, and is going to leave its place there to the next one. */
