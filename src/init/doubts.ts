@@ -2,8 +2,16 @@ import { isRecord, parseJson, textMapIn } from '../base/record.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { wantedDatabases } from '../model/app-options.ts';
 import { isForDevelopment } from './command.ts';
+import { missingDataDirs } from './data-paths.ts';
 import { isWorkspaceTop } from './node-packages.ts';
-import { type Folder, folderBelow, pathsIn, type Recipe, type RecipeOptions } from './recipe.ts';
+import {
+  type Folder,
+  folderBelow,
+  pathsIn,
+  type Recipe,
+  type RecipeOptions,
+  sourcesIn,
+} from './recipe.ts';
 
 type Result = { readonly recipe: Recipe; readonly hasMigration: boolean };
 
@@ -32,6 +40,8 @@ export function doubtsOf(
             `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; if the server runs them itself, give "none"`,
         ]),
     ...missingDatabases(folder, options),
+    ...localDatabases(folder),
+    ...(recipe.dockerfile === null ? [] : missingDataDirs(folder, recipe.workDir, options)),
     ...keysInSources(folder, recipe, options),
   ];
 }
@@ -90,7 +100,29 @@ function missingDatabases(folder: Folder, options: RecipeOptions): string[] {
   });
 }
 
-const sourcesMax = 500;
+const localUrl =
+  /['"`](?:postgres(?:ql)?|mysql|mongodb|redis)(?:\+\w+)?:\/\/(?:[^\s/]*@)?(?:localhost|127\.0\.0\.1)\b/;
+const localHost = /\bhost['"]? *[:=] *['"](?:localhost|127\.0\.0\.1)['"]/i;
+
+/** Warns of a file that connects to localhost, and reads no variable that could name another server. */
+function localDatabases(folder: Folder): string[] {
+  // Django gets its database from the generated settings.
+  const sources = sourcesIn(folder).filter(
+    ({ text }) => !/\benv\b|environ|getenv|Settings\b|^DATABASES\b/m.test(text),
+  );
+  for (const { path, text } of sources) {
+    const hasLogin =
+      /\bpassword['"]? *[:=]/i.test(text) && /\b(?:database|db|dbname)['"]? *[:=]/i.test(text);
+    const found = localUrl.exec(text) ?? (hasLogin ? localHost.exec(text) : null);
+    if (found !== null)
+      return [
+        `${path}:${text.slice(0, found.index).split('\n').length} connects to a database on localhost, but the ` +
+          'container has none; read its address from a variable, such as the DATABASE_URL that --with sets',
+      ];
+  }
+  return [];
+}
+
 /** A name for a signing key, and then a text as its value or as the default of a variable. */
 const keyInSource =
   /(?:\b(?:\w+_|jwt|session|cookie|token)?secret(?:_?key)?(?:_base)?['"\]]*(?:: *\w+)? *(?:=|:|\|\||\?\?) *(?:[^'"\n]*(?:['"]\w+['"][^'"\n]*)?(?:\|\||\?\?|\bor) *|[\w.]+\(\s*['"]\w+['"],\s*(?:default *= *)?)?|\bcookieParser\(|\b(?:app\.keys *=|keys:) *\[(?=.*(?:key|secret))|\bjwt\.sign\(.*, *)b?['"][^'"\n]{3,}['"]/gi;
@@ -101,14 +133,9 @@ export function keysInSources(
   { generates = [] }: Pick<Recipe, 'generates'>,
   { variables = [] }: Pick<RecipeOptions, 'variables'>,
 ): string[] {
-  const sources = pathsIn(folder).filter(
-    (one) => /\.(?:[cm]?[jt]s|py|rb)$/.test(one) && !/test|spec\b|\.min\./.test(one),
-  );
   const isReplaced = [...generates, ...variables].includes('DJANGO_SECRET_KEY');
-  const found = sources.slice(0, sourcesMax).flatMap((path) => {
-    // Long lines are built files.
-    const text = (folder.text(path) ?? '').replace(/^[ \t]*(?:#|\/\/|\* ).*|^.{400,}/gm, '');
-    return [...text.matchAll(keyInSource)].flatMap(({ 0: match, index }) => {
+  const found = sourcesIn(folder).flatMap(({ path, text }) =>
+    [...text.matchAll(keyInSource)].flatMap(({ 0: match, index }) => {
       const statement = text.slice(text.lastIndexOf('\n', index) + 1, index + match.length);
       const variable = /(?:env\.|env\[['"]|\(\s*['"](?=\w+['"][,)]))([A-Z_\d]+)/.exec(statement)?.[1];
       if (variables.includes(variable ?? '') || (isReplaced && match.startsWith('SECRET_KEY')))
@@ -121,8 +148,8 @@ export function keysInSources(
         `${path}:${text.slice(0, index).split('\n').length} has a secret key, with which every reader of the ` +
         `repository could forge sessions; ${fix} with flotilla env set --secret`
       );
-    });
-  });
+    }),
+  );
   return found.slice(0, 3);
 }
 

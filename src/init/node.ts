@@ -203,7 +203,10 @@ function fixedPortOf({ folder }: NodeProject, start: string): number | null {
   const source = named.replace(/^(?:\.\/)?(?:dist|build)\/(.*?)(?:\.js)?$/, 'src/$1.ts');
   const text = folder.text(firstFile(folder, [named, `${named}.js`, source]) ?? named) ?? '';
   if (/env(?:\.|\[['"])PORT\b/.test(text)) return null;
-  return portIn(/\.listen\(\s*(\d+)/.exec(text)?.[1] ?? /\bport\s*[:=]\s*(\d+)/i.exec(text)?.[1]);
+  return portIn(
+    /\.listen\(\s*(\d+)/.exec(text)?.[1] ??
+      /\b(?:(?:http|app|server|web)_?)?port\s*[:=]\s*(\d+)/i.exec(text)?.[1],
+  );
 }
 
 function buildStage(project: NodeProject, prune: string | null, options: RecipeOptions): string {

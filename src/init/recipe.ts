@@ -50,6 +50,8 @@ export type GenerateOptions = AppOptions & {
   readonly isFormer?: boolean;
   /** The names of the variables that the application gets from the server. */
   readonly variables?: readonly string[];
+  /** The paths at which the override file mounts something. */
+  readonly mounted?: readonly string[];
   /** The command that gives these flags. */
   readonly suggest: (flags: string) => string;
 };
@@ -81,6 +83,19 @@ export function pathsIn(folder: Folder, skipped: RegExp = otherPurposes): string
       if (isSearched && dirs.length < directoriesMax) dirs.push(path);
     }
   return found;
+}
+
+const sourcesMax = 500;
+
+/** The program's own source files. Comments and the long lines of built files are blanked. */
+export function sourcesIn(folder: Folder): { readonly path: string; readonly text: string }[] {
+  return pathsIn(folder)
+    .filter((one) => /\.(?:[cm]?[jt]s|py|rb)$/.test(one) && !/test|spec\b|\.min\./.test(one))
+    .slice(0, sourcesMax)
+    .map((path) => ({
+      path,
+      text: (folder.text(path) ?? '').replace(/^[ \t]*(?:#|\/\/|\* ).*|^.{400,}/gm, ''),
+    }));
 }
 
 export function unknownProject(message: string, hint: string): AppError {

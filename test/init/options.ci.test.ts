@@ -133,6 +133,13 @@ test.for([
     "NODE_ENV from the repository's .env",
     { variables: { NODE_ENV: { value: 'x' } } },
   ],
+  [{ 'example.env': 'MAIL=a' }, 'without a value here: MAIL', { variables: { MAIL: { value: 'x' } } }],
+  [{ 'a.js': 'open("./.data/a.db")' }, '--volume /app/.data', { volumes: ['.data'] }],
+  [
+    { 'a.js': "save('public/uploads/')" },
+    '--volume /app/public/uploads',
+    { override: 'services: {web: {volumes: ["up:/app/public/uploads"]}}\nvolumes: {up: {}}' },
+  ],
   [{ 'client/package.json': {} }, 'client/ is neither built', { buildCommand: 'make' }],
   [
     { 'package.json': { scripts: { start: 'nodemon a' } }, 'a.js': 'a.listen(1)' },
@@ -238,4 +245,20 @@ test('a change of options can be repeated, and keeps what it does not name', () 
       ]);
     }),
   );
+});
+
+test.for([
+  ["new Pool({ host: 'localhost', database: 'a', password: 'b' })", /a.js:1 connects to a database/],
+  ["connect('postgres://me:pw@127.0.0.1/a')", /a.js:1 connects to a database/],
+  ["connect(process.env.URL ?? 'postgres://localhost/a')", /^$/],
+  ["listen({ host: 'localhost' })", /^$/],
+  ["get('/uploads'); require('./routes/uploads'); open(dir + '/x/a.db'); open('./a.db')", /^$/],
+  ["open('db/a.db'); open('/tmp/a.db')", /^$/],
+] as const)('the source %s gets the warnings %s', async ([text, expected]) => {
+  expect((await run({ ...server, 'a.js': text, 'db/.keep': '' })).warnings).toMatch(expected);
+});
+
+test("the server's port is found under a longer name, and a database's is not", async () => {
+  const { web } = (await run({ ...server, 'a.js': 'DB_PORT = 5432; HTTP_PORT = 8000' })).services;
+  expect(web.expose).toEqual(['8000']);
 });

@@ -1,8 +1,10 @@
 import { listRevisions } from '../../api/projects.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, messageOf } from '../../base/app-error.ts';
+import { failureAdvice } from '../../init/failure-advice.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
 import type { Deployment } from '../../model/deployment.ts';
+import { generatedName } from '../../model/generated-keys.ts';
 import type { CommitJob } from '../../model/git.ts';
 import { isPreview } from '../../model/git-previews.ts';
 import type { Access } from '../access.ts';
@@ -158,7 +160,7 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
 }
 
 async function* rollOut(
-  { projectName: project, commit, pushesImages, trialMs }: CommitJob,
+  { projectName: project, commit, pushesImages, trialMs, isUpload }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -191,6 +193,11 @@ async function* rollOut(
     );
   } catch (error) {
     if ((await newest()) === before) await candidates.demote();
+    if (loaded.source.file?.includes(generatedName) === true) {
+      const subject = { owner: parentInName(project) ?? project, isUpload };
+      for (const message of failureAdvice(messageOf(error), (flags) => optionCommand(subject, flags)))
+        yield { kind: 'warning', message, isForEnd: true };
+    }
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { isSecretName } from '../../base/hide-secrets.ts';
+import { isRecord, textIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { type Folder, folderBelow, type GenerateOptions } from '../../init/recipe.ts';
@@ -36,6 +37,7 @@ export async function* withGeneratedFile(
     ...given,
     isOneFile: true,
     variables: [...stored, ...variablesIn(source.override ?? '')],
+    mounted: mountedIn(source.override ?? ''),
   };
   const former = given.dir === undefined ? formerFile(running) : null;
   const { title, compose, notes, warnings, port, workDir } =
@@ -127,6 +129,12 @@ function asBefore(top: Folder, former: string, options: GenerateOptions): Made {
   }
 }
 
+function mountedIn(compose: string): string[] {
+  return writtenServices(compose)
+    .flatMap(({ volumes }): unknown[] => (Array.isArray(volumes) ? volumes : []))
+    .flatMap((one) => (isRecord(one) ? textIn(one, 'target') : (String(one).split(':')[1] ?? [])));
+}
+
 export function variablesIn(compose: string): string[] {
   return writtenServices(compose).flatMap(({ environment }) =>
     Array.isArray(environment)
@@ -156,7 +164,9 @@ export function dotenvWarnings(
   const folder = folderBelow(top, dir);
   const example = folder
     .names('.')
-    .find((one) => /^\.env[.-](?:example|sample|template|dist)$/.test(one));
+    .find((one) =>
+      /^\.?env[.-](?:example|sample|template|dist)$|^\.?(?:example|sample)\.env$/.test(one),
+    );
   const unset =
     example === undefined
       ? []

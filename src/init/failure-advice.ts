@@ -1,0 +1,27 @@
+import { shellWord } from '../base/shell-word.ts';
+import { appOptionsProblem } from '../model/app-options.ts';
+import type { GenerateOptions } from './recipe.ts';
+
+/** The words of SQLite, PostgreSQL and MariaDB. */
+const missingTable = /no such table|relation "[^"]+" does not exist|Table '[^']+' doesn't exist/;
+/** The words of Node.js and Python. A missing file is as likely to be code, so only a missing permission counts. */
+const deniedPath = /permission denied(?:, (?:mkdir|open)|:) '([^']+)'/i;
+
+/** The options that may correct a generated application. `failure` quotes its output and its health check. */
+export function failureAdvice(failure: string, suggest: GenerateOptions['suggest']): string[] {
+  const advice: string[] = [];
+  const port = /the container listens on (\d+)/.exec(failure)?.[1];
+  if (port !== undefined)
+    advice.push(`the server listens on another port. To use that: ${suggest(`--port ${port}`)}`);
+  if (missingTable.test(failure))
+    advice.push(
+      'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
+        `${suggest('--migrate-command COMMAND')}; a SQLite file also needs --volume`,
+    );
+  const dir = deniedPath.exec(failure)?.[1]?.replace(/(?:^|\/)[^/]+\.\w+$/, '');
+  if (dir && !/^\/(?:etc|usr|var|app)$/.test(dir) && appOptionsProblem({ volumes: [dir] }) === null)
+    advice.push(
+      `the server may not write to ${dir}. If that is for its data: ${suggest(`--volume ${shellWord(dir)}`)}`,
+    );
+  return advice;
+}
