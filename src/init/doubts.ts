@@ -39,6 +39,7 @@ export function doubtsOf(
           `the project has migrations (${found.sign}), but nothing is known to run them. To run them before each update: ` +
             `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; if the server runs them itself, give "none"`,
         ]),
+    ...(isMigrated || found !== null ? [] : setupScripts(folder, options)),
     ...missingDatabases(folder, options),
     ...localDatabases(folder),
     ...(recipe.dockerfile === null ? [] : missingDataDirs(folder, recipe.workDir, options)),
@@ -73,6 +74,22 @@ export function migrationsIn(
     if (sign !== undefined) return { sign, command };
   }
   return null;
+}
+
+/** Warns of a script that creates the database. It may also empty it, so it is not suggested for each update. */
+function setupScripts(folder: Folder, { suggest }: RecipeOptions): string[] {
+  const files = folder.names('.').filter((one) => /\.(?:py|[cm]?[jt]s|sh|sql)$/.test(one));
+  const name = [...Object.keys(scriptsOf(folder)), ...files].find(
+    (one) =>
+      /setup|init|create/i.test(one) &&
+      /(?:db|database|tables)(?![a-z])/i.test(one) &&
+      !/test/i.test(one),
+  );
+  if (name === undefined) return [];
+  return [
+    `the script ${name} seems to create the database, but nothing is known to run it. Run it once with ` +
+      `flotilla exec; to end this warning: ${suggest('--migrate-command none')}`,
+  ];
 }
 
 function scriptsOf(folder: Folder): Readonly<Record<string, string>> {

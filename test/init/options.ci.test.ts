@@ -133,6 +133,12 @@ test.for([
     "NODE_ENV from the repository's .env",
     { variables: { NODE_ENV: { value: 'x' } } },
   ],
+  [{ 'create_db.js': '' }, 'create_db.js seems to create', { migrateCommand: 'none' }],
+  [
+    { 'package.json': { scripts: { start: 'node a', 'setup-db': 'x' } } },
+    'setup-db seems to create',
+    { migrateCommand: 'none' },
+  ],
   [{ 'example.env': 'MAIL=a' }, 'without a value here: MAIL', { variables: { MAIL: { value: 'x' } } }],
   [{ 'a.js': 'open("./.data/a.db")' }, '--volume /app/.data', { volumes: ['.data'] }],
   [
