@@ -31,7 +31,8 @@ export function missingDataDirs(folder: Folder, workDir: string, options: Recipe
     .slice(0, 3)
     .map(
       ([dir, sign]) =>
-        `${sign}, but the project lacks that directory. If the server writes there: ${suggest(`--volume ${shellWord(dir)}`)}`,
+        `${sign}, but the project lacks that directory. If the server writes there: ` +
+        suggest(`--volume ${shellWord(dir)}`),
     );
 }
 

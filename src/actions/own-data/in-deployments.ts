@@ -208,7 +208,8 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     );
     yield warning(
       `the new container lacks the files that ${one.containerName} had written to ${one.path}. They are in a kept volume. ` +
-        `${isMounted === true ? '' : `The path has no volume yet; ${adviceFor(admitted, one)}. `}${keptAdvice(one.keptAs)}`,
+        (isMounted === true ? '' : `The path has no volume yet; ${adviceFor(admitted, one)}. `) +
+        keptAdvice(one.keptAs),
     );
   }
   for (const one of await ownDataOf(context, keepingTasks(admitted)))
