@@ -11,9 +11,9 @@ import { realClock } from '../../src/os/real-clock.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 
 /** An application of `web` and `db`, with these states. */
-function verdictOn(web: Partial<TaskStatus>, db: Partial<TaskStatus>): string {
+function verdictOn(web: Partial<TaskStatus>, db: Partial<TaskStatus>, keys = {}): string {
   const world = new World();
-  world.up(deployment({ web: service({ restart: 'always' }), db: service() }));
+  world.up(deployment({ web: service({ restart: 'always', ...keys }), db: service() }));
   world.settle();
   const states = { 'shop-web-1': web, 'shop-db-1': db };
   const { view } = world;
@@ -192,8 +192,10 @@ test('a command that waits for an earlier update fails if that is rolled back', 
   await expect(end).rejects.toMatchObject({ code: 'CLUSTER_UPDATE_FAILED' });
 });
 
-test('a container that is stopped for being unhealthy has failed, unless another one is still starting', () => {
+test('a generated container that is stopped for being unhealthy has failed, unless another one is still starting', () => {
   const ended = { state: 'stopping', health: 'unhealthy' } as const;
-  expect(verdictOn(ended, {})).toContain('is unhealthy');
-  expect(verdictOn(ended, { health: 'starting' })).not.toContain('is unhealthy');
+  const generated = { 'x-keep-data': true };
+  expect(verdictOn(ended, {})).not.toContain('is unhealthy');
+  expect(verdictOn(ended, {}, generated)).toContain('is unhealthy');
+  expect(verdictOn(ended, { health: 'starting' }, generated)).not.toContain('is unhealthy');
 });

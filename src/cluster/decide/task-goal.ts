@@ -1,3 +1,4 @@
+import { keepDataKey } from '../../model/generated-keys.ts';
 import { seeLogs } from '../../base/error-fact.ts';
 import { isQuiet, tasksInReach } from './facts.ts';
 import { derived } from '../../base/derived.ts';
@@ -123,14 +124,20 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
   };
 }
 
-/** A restart policy stops an unhealthy container at once, so its node never reports it as running and unhealthy. */
+/**
+ * Whether the restart policy of a generated service is stopping this container, as it does at once with an unhealthy
+ * one. Other files may rely on such a restart to become healthy, so their deployments keep waiting.
+ */
 function isEndedByPolicy(view: View, task: TaskObject): boolean {
   const { desired, status } = task;
   const service = serviceOf(view, task);
   const isStopping =
     desired === 'running' && status.desired === 'running' && status.state === 'stopping';
   return (
-    isStopping && service !== undefined && hasRestarted(service, task) && !isAnyStarting(view, task)
+    isStopping &&
+    service?.spec[keepDataKey] !== undefined &&
+    hasRestarted(service, task) &&
+    !isAnyStarting(view, task)
   );
 }
 
