@@ -7,12 +7,9 @@ const missingTable = /no such table|relation "[^"]+" does not exist|Table '[^']+
 /** The words of Node.js and Python. A missing file is as likely to be code, so only a missing permission counts. */
 const deniedPath = /permission denied(?:, (?:mkdir|open)|:) '([^']+)'/i;
 
-/** The options that may correct a generated application. `failure` quotes its output and its health check. */
+/** The options that may correct a generated application. `failure` quotes its output. */
 export function failureAdvice(failure: string, suggest: GenerateOptions['suggest']): string[] {
   const advice: string[] = [];
-  const port = /the container listens on (\d+)/.exec(failure)?.[1];
-  if (port !== undefined)
-    advice.push(`the server listens on another port. To use that: ${suggest(`--port ${port}`)}`);
   if (missingTable.test(failure))
     advice.push(
       'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
@@ -23,5 +20,8 @@ export function failureAdvice(failure: string, suggest: GenerateOptions['suggest
     advice.push(
       `the server may not write to ${dir}. If that is for its data: ${suggest(`--volume ${shellWord(dir)}`)}`,
     );
-  return advice;
+  if (advice.length > 0) return advice;
+  return [
+    `if the server listens on another port than the generated file has, name it: ${suggest('--port PORT')}`,
+  ];
 }

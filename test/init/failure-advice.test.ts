@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { failureAdvice } from '../../src/init/failure-advice.ts';
 
 test.for([
-  ['nothing answers on port 3000; the container listens on 8000, 9229', ['--port 8000']],
+  ['nothing answers on port 3000; the container listens on 8000, 9229', ['--port PORT']],
   ['sqlite3.OperationalError: no such table: user', ['--migrate-command COMMAND']],
   ['error: relation "orders" does not exist', ['--migrate-command COMMAND']],
   ["EACCES: permission denied, mkdir '/etc/todos'", ['--volume /etc/todos']],
   ["[Errno 13] Permission denied: '/srv/notes/all.json'", ['--volume /srv/notes']],
-  ["EACCES: permission denied, open '/etc/app.conf'", []],
-  ["EACCES: permission denied, open '/a.db'", []],
-  ["ENOENT: no such file or directory, open '/app/dist/index.html'", []],
+  ["EACCES: permission denied, open '/etc/app.conf'", ['--port PORT']],
+  ["EACCES: permission denied, open '/a.db'", ['--port PORT']],
+  ["ENOENT: no such file or directory, open '/app/dist/index.html'", ['--port PORT']],
 ] as const)('%s suggests %j', ([failure, flags]) => {
   const advice = failureAdvice(failure, (one) => `<${one}>`);
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
