@@ -98,13 +98,17 @@ export async function failureEvidence(
   );
 }
 
-/** Names the ports of a container that listens on none of those that its image exposes. */
+/** Names the ports of a container that listens only on localhost, or on none of those that its image exposes. */
 function otherPorts(containers: Engine['containers'], containerId: string): string {
   const exposed = containers.get(containerId)?.exposedPorts ?? [];
   if (exposed.length === 0) return '';
   const { open, local } = containers.listeningPorts(containerId);
-  const isExposed = [...open, ...local].some((port) => exposed.includes(`${port}/tcp`));
-  return isExposed || open.length === 0 ? '' : `; the container listens on ${open.join(', ')}`;
+  const isExposed = (port: number): boolean => exposed.includes(`${port}/tcp`);
+  if (open.some(isExposed)) return '';
+  const hidden = local.find(isExposed);
+  if (hidden !== undefined)
+    return `; the container listens only on localhost (port ${hidden}), but should on 0.0.0.0`;
+  return open.length === 0 ? '' : `; the container listens on ${open.join(', ')}`;
 }
 
 export function shownLine(text: string): string {
