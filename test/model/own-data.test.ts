@@ -27,6 +27,7 @@ test.for([
   ['/app/photos/1/a.jpg /app/photos/2/a.jpg', 'directory /app/photos'],
   ['/data/note /data/more/rows', 'directory /data'],
   ['/etc/todo/rows /etc/todo.json', 'directory /etc/todo'],
+  ['/app/temp/data/tasks.json', 'directory /app/temp'],
   ['/app/tmp/db.sqlite3', 'directory /app/tmp'],
   ['/app/tmp/uploads/a /app/tmp/a.png', 'directory /app/tmp/uploads'],
   ['/app/www/app.css /app/www/uploads/a.jpg', 'directory /app/www/uploads'],

@@ -22,8 +22,8 @@ const scratch = new RegExp(
     String.raw`^/home/app/static/|\.(?:log(?:\.[\w-]+)*|pid|lock|te?mp|cache|pyc)$|/cache\.\w+(?:-\w+)?$`,
   'i',
 );
-/** Only a database or a directory of uploads counts in these. */
-const temporaryDir = /\/(?:te?mp|logs?)\//i;
+/** Only a database or a directory of uploads or data counts in these. */
+const temporaryDir = /\/(?:te?mp|logs?)\/(?!(?:data|db|database)\/)/i;
 /** Only a database counts in these. */
 const system =
   /^\/(?:etc|s?bin|lib\w*|usr\/(?:local\/)?(?:s?bin|lib|etc))\/|\/\.(?!data\/)[^/]+\/|\/(?:sessions?|framework)\//;
