@@ -21,7 +21,10 @@ export function doubtsOf(
   { recipe, hasMigration }: Result,
   options: RecipeOptions,
 ): string[] {
-  const unbuilt = recipe.dockerfile === null ? [] : unbuiltProjects(folder, recipe, options);
+  const unbuilt =
+    recipe.dockerfile === null
+      ? []
+      : [...unusedContainerfile(folder), ...unbuiltProjects(folder, recipe, options)];
   if (recipe.workDir === null) return unbuilt;
   const isMigrated =
     hasMigration ||
@@ -74,6 +77,12 @@ export function migrationsIn(
     if (sign !== undefined) return { sign, command };
   }
   return null;
+}
+
+function unusedContainerfile(folder: Folder): string[] {
+  return folder.text('Containerfile') === null
+    ? []
+    : ['the Containerfile is not used; to build with it, rename it to Dockerfile'];
 }
 
 /** Warns of a script that creates the database. It may also empty it, so it is not suggested for each update. */

@@ -1,5 +1,7 @@
 import { shellWord } from '../base/shell-word.ts';
+import { firstOf } from '../base/units.ts';
 import { appOptionsProblem } from '../model/app-options.ts';
+import type { Project } from '../model/project.ts';
 import type { GenerateOptions } from './recipe.ts';
 
 /** The words of SQLite, PostgreSQL and MariaDB. */
@@ -23,5 +25,22 @@ export function failureAdvice(failure: string, suggest: GenerateOptions['suggest
   if (advice.length > 0) return advice;
   return [
     `if the server listens on another port than the generated file has, name it: ${suggest('--port PORT')}`,
+  ];
+}
+
+/** Names the stored variables of which a project has neither the name nor the value, since a service may lack them. */
+export function unusedVariablesAdvice(
+  project: Project,
+  variables: Readonly<Record<string, { readonly value: string }>>,
+): string[] {
+  const text = JSON.stringify(project);
+  const isInProject = (part: string): boolean => text.includes(JSON.stringify(part).slice(1, -1));
+  const names = Object.entries(variables).flatMap(([name, { value }]) =>
+    name.startsWith('COMPOSE_') || [name, value].some(isInProject) ? [] : name,
+  );
+  if (names.length === 0) return [];
+  return [
+    `no service gets the stored ${firstOf(names)}. To give a service all stored variables, ` +
+      'add `env_file: .env` to it in the compose file or the override file',
   ];
 }

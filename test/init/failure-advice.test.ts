@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { failureAdvice } from '../../src/init/failure-advice.ts';
+import { failureAdvice, unusedVariablesAdvice } from '../../src/init/failure-advice.ts';
 
 test.for([
   ['nothing answers on port 3000; the container listens on 8000, 9229', ['--port PORT']],
@@ -13,4 +13,12 @@ test.for([
 ] as const)('%s suggests %j', ([failure, flags]) => {
   const advice = failureAdvice(failure, (one) => `<${one}>`);
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
+});
+
+test('a stored variable that reaches no service is named, without its value', () => {
+  const project = { services: { web: { environment: { MODE: 'other', URL: 'db://a"b@db' } } } };
+  const used = { MODE: { value: 'live' }, PASSWORD: { value: 'a"b' }, COMPOSE_PROFILES: { value: 'x' } };
+  expect(unusedVariablesAdvice(project, used)).toEqual([]);
+  const [advice] = unusedVariablesAdvice(project, { ...used, SECRET_KEY: { value: 'horse' } });
+  expect(advice).toMatch(/^no service gets the stored SECRET_KEY\. (?!.*horse)/);
 });

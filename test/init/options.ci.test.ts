@@ -268,3 +268,9 @@ test("the server's port is found under a longer name, and a database's is not", 
   const { web } = (await run({ ...server, 'a.js': 'DB_PORT = 5432; HTTP_PORT = 8000' })).services;
   expect(web.expose).toEqual(['8000']);
 });
+
+test('a Containerfile is not passed over silently', async () => {
+  expect((await run({ ...server, Containerfile: 'FROM node' })).warnings).toContain(
+    'rename it to Dockerfile',
+  );
+});

@@ -1,6 +1,6 @@
 import { listRevisions } from '../../api/projects.ts';
 import { isAppError, messageOf } from '../../base/app-error.ts';
-import { failureAdvice } from '../../init/failure-advice.ts';
+import { failureAdvice, unusedVariablesAdvice } from '../../init/failure-advice.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
 import type { Deployment } from '../../model/deployment.ts';
@@ -160,7 +160,7 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
 }
 
 async function* rollOut(
-  { projectName: project, commit, pushesImages, trialMs, isUpload }: CommitJob,
+  { projectName: project, commit, pushesImages, trialMs, isUpload, variables }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -193,11 +193,12 @@ async function* rollOut(
     );
   } catch (error) {
     if ((await newest()) === before) await candidates.demote();
-    if (loaded.source.file?.includes(generatedName) === true) {
-      const subject = { owner: parentInName(project) ?? project, isUpload };
-      for (const message of failureAdvice(messageOf(error), (flags) => optionCommand(subject, flags)))
-        yield { kind: 'warning', message, isForEnd: true };
-    }
+    const subject = { owner: parentInName(project) ?? project, isUpload };
+    const advice =
+      loaded.source.file?.includes(generatedName) === true
+        ? failureAdvice(messageOf(error), (flags) => optionCommand(subject, flags))
+        : unusedVariablesAdvice(loaded.deployment.project, variables);
+    for (const message of advice) yield { kind: 'warning', message, isForEnd: true };
     throw error;
   }
 }
