@@ -1,4 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
+import { filledPathOf } from '../data/file-keys.ts';
 import { isVolatile, pathOf, readAlone } from '../data/mount-kinds.ts';
 import type { Mount, Network, Project, Service, Volume } from '../project.ts';
 import { backupKey } from './backup-key.ts';
@@ -76,12 +77,15 @@ export function underName(
     secrets: mapValues(project.secrets, (key, one) => ({ name: nameOf(key, one) })),
     configs: mapValues(project.configs, (key, one) => ({ name: nameOf(key, one) })),
   };
+  // The copy has volumes in place of writable paths, and must not put files into those of the original.
+  const files = Object.entries(deployment.files ?? {}).filter(([key]) => filledPathOf(key) === null);
   return {
     backup: {
       ...backup,
       deployment: {
         ...deployment,
         project: renamed,
+        ...(deployment.files && { files: Object.fromEntries(files) }),
         // The original's files would bring back what is left out here.
         configFiles: [],
         serviceHashes: {},

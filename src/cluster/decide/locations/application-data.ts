@@ -108,7 +108,9 @@ export function applicationData(view: View, projectName: string): ApplicationDat
         ? [{ name: found.name, labels: found.labels, dataBase64: found.dataBase64 }]
         : [];
     });
-  const volumes = volumesOf(view, project, services);
+  const allVolumes = volumesOf(view, project, services);
+  const isInMemory = ({ volume }: Mounted): boolean => volume.options['type'] === 'tmpfs';
+  const volumes = allVolumes.filter((one) => !isInMemory(one));
   const unmounted = volumesOfProject(view, projectName).filter(
     (one) =>
       one.desired === 'present' &&
@@ -185,6 +187,9 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       ...volumes.flatMap(({ volume }) =>
         isLocalVolume(volume) ? [] : [`volume ${volume.name}, which is on shared storage`],
       ),
+      ...allVolumes
+        .filter(isInMemory)
+        .map(({ volume }) => `volume ${volume.name}, which is only in memory`),
       ...lacksOf(project, [
         ...Object.keys(files),
         ...[...pieces, ...readOnly].flatMap((one) => (one.kind === 'path' ? one.name : [])),
@@ -205,9 +210,7 @@ function volumesOf(view: View, project: Project, services: readonly ServiceObjec
     // A former volume with this key is no longer mounted.
     const { name = volume.name } = project.volumes?.[key] ?? {};
     if (refs.get(key) !== volume.id && !isTemplate(name)) return [];
-    return isLeftOut(project.volumes?.[key]) || volume.options['type'] === 'tmpfs'
-      ? []
-      : [{ key, volume }];
+    return isLeftOut(project.volumes?.[key]) ? [] : [{ key, volume }];
   });
 }
 
