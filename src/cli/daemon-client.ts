@@ -136,7 +136,8 @@ async function start(client: ApiClient, env: Env): Promise<void> {
       },
       realClock,
     );
-  if (await answers(client)) return;
+  // A daemon that learns of a new role restarts at once. That ends a request under way, but the next one waits.
+  if ((await answers(client)) || (await answers(client))) return;
   throw new AppError({
     code: 'CLI_DAEMON_NOT_STARTED',
     message: 'the daemon was started but does not respond',
