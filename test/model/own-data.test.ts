@@ -79,6 +79,8 @@ test.for([
   [{ image: 'redis-demo-web', build: {} }, false],
   [{ image: 'team/mongoose-blog' }, false],
   [{ image: 'netcdf-viewer' }, false],
+  [{ image: 'shop-backup-redis', build: {} }, false],
+  [{ image: 'shop-redis-cache-2', build: {} }, true],
   [{ image: 'shop-redis:3f2a', build: {} }, true],
   [{ image: 'redis/redis-stack-server' }, true],
 ] as const)('%j counts as a database: %s', ([service, isDatabase]) => {

@@ -75,6 +75,8 @@ const families = {
 const bitnamiDir = /^\/bitnami(?:\/[^/]+(?:\/data)?)?$/;
 /** Images that only have a database in their name. */
 const toolNames = /backup|dump|exporter|express|admin|commander|insight|dashboards|sentinel|client/;
+/** Words that follow the name of a database, as in `redis-cache`. */
+const roleWords = /^(?:db|database|cache|queue|store|stack|server|primary|master|replica|custom)?\d*$/;
 
 /** The format of the files of a well-known database's image, such as `mysql` for MariaDB; null for other images. */
 export function databaseFamilyOf(image: string): string | null {
@@ -96,7 +98,11 @@ export function runsDatabase({
   readonly image?: string;
   readonly build?: unknown;
 }): boolean {
-  return isDatabaseImage(build === undefined ? image : programOf(image).replace(/^.*[-_]/, ''));
+  const lastWord =
+    programOf(image)
+      .split(/[-_]/)
+      .findLast((one) => !roleWords.test(one)) ?? '';
+  return isDatabaseImage(image) && (build === undefined || isDatabaseImage(lastWord));
 }
 
 /** Whether a well-known database keeps its files at this target. Its directories for dumps and scripts don't count. */
