@@ -23,12 +23,10 @@ export function failureAdvice(failure: string, suggest: GenerateOptions['suggest
       `the server may not write to ${dir}. If that is for its data: ${suggest(`--volume ${shellWord(dir)}`)}`,
     );
   if (advice.length > 0) return advice;
-  return [
-    `if the server listens on another port than the generated file has, name it: ${suggest('--port PORT')}`,
-  ];
+  return [`if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`];
 }
 
-/** Names the stored variables of which a project has neither the name nor the value, since a service may lack them. */
+/** Names the stored variables whose name and value appear nowhere in a project. */
 export function unusedVariablesAdvice(
   project: Project,
   variables: Readonly<Record<string, { readonly value: string }>>,
@@ -36,11 +34,11 @@ export function unusedVariablesAdvice(
   const text = JSON.stringify(project);
   const isInProject = (part: string): boolean => text.includes(JSON.stringify(part).slice(1, -1));
   const names = Object.entries(variables).flatMap(([name, { value }]) =>
-    name.startsWith('COMPOSE_') || [name, value].some(isInProject) ? [] : name,
+    /^(?:COMPOSE|FLOTILLA)_/.test(name) || [name, value].some(isInProject) ? [] : name,
   );
   if (names.length === 0) return [];
   return [
-    `no service gets the stored ${firstOf(names)}. To give a service all stored variables, ` +
+    `no service gets these stored variables: ${firstOf(names)}. To give a service all stored variables, ` +
       'add `env_file: .env` to it in the compose file or the override file',
   ];
 }

@@ -20,5 +20,5 @@ test('a stored variable that reaches no service is named, without its value', ()
   const used = { MODE: { value: 'live' }, PASSWORD: { value: 'a"b' }, COMPOSE_PROFILES: { value: 'x' } };
   expect(unusedVariablesAdvice(project, used)).toEqual([]);
   const [advice] = unusedVariablesAdvice(project, { ...used, SECRET_KEY: { value: 'horse' } });
-  expect(advice).toMatch(/^no service gets the stored SECRET_KEY\. (?!.*horse)/);
+  expect(advice).toMatch(/^no service gets these stored variables: SECRET_KEY\. (?!.*horse)/);
 });

@@ -159,6 +159,12 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
     };
 }
 
+const containerFailures = [
+  'CLUSTER_TASK_FAILED',
+  'CLUSTER_UPDATE_FAILED',
+  'CLUSTER_DEPENDENCY_FAILED',
+] as const;
+
 async function* rollOut(
   { projectName: project, commit, pushesImages, trialMs, isUpload, variables }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
@@ -193,6 +199,7 @@ async function* rollOut(
     );
   } catch (error) {
     if ((await newest()) === before) await candidates.demote();
+    if (!containerFailures.some((code) => isAppError(error, code))) throw error;
     const subject = { owner: parentInName(project) ?? project, isUpload };
     const advice =
       loaded.source.file?.includes(generatedName) === true
