@@ -107,7 +107,7 @@ function otherPorts(containers: Engine['containers'], containerId: string): stri
   if (open.some(isExposed)) return '';
   const hidden = local.find(isExposed);
   if (hidden !== undefined)
-    return `; the container listens only on localhost (port ${hidden}), but should on 0.0.0.0`;
+    return `; the container listens only on localhost (port ${hidden}), but should listen on 0.0.0.0`;
   return open.length === 0 ? '' : `; the container listens on ${open.join(', ')}`;
 }
 

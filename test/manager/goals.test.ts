@@ -192,7 +192,7 @@ test('a command that waits for an earlier update fails if that is rolled back', 
   await expect(end).rejects.toMatchObject({ code: 'CLUSTER_UPDATE_FAILED' });
 });
 
-test('a generated container that is stopped for being unhealthy has failed, unless another one is still starting', () => {
+test('a generated container that is stopped as unhealthy has failed, unless another one is starting', () => {
   const ended = { state: 'stopping', health: 'unhealthy' } as const;
   const generated = { 'x-keep-data': true };
   expect(verdictOn(ended, {})).not.toContain('is unhealthy');

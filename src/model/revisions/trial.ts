@@ -9,7 +9,7 @@ export type Trial = {
   readonly failedShares?: Readonly<Record<string, number>>;
   /** The last time at which something else was wrong, such as a node or the database. */
   readonly disturbedMs?: number;
-  /** Those that the leader could reach when the release began. */
+  /** The outside databases that the leader could reach when the release began. */
   readonly outsideDatabases?: readonly OutsideDatabase[];
 };
 

@@ -109,14 +109,14 @@ export function applicationData(view: View, projectName: string): ApplicationDat
         : [];
     });
   const allVolumes = volumesOf(view, project, services);
-  const isInMemory = ({ volume }: Mounted): boolean => volume.options['type'] === 'tmpfs';
-  const volumes = allVolumes.filter((one) => !isInMemory(one));
+  const isInMemory = ({ options }: VolumeObject): boolean => options['type'] === 'tmpfs';
+  const volumes = allVolumes.filter((one) => !isInMemory(one.volume));
   const unmounted = volumesOfProject(view, projectName).filter(
     (one) =>
       one.desired === 'present' &&
       !isTemplate(one.name) &&
       !isOldCopy(one) &&
-      one.options['type'] !== 'tmpfs' &&
+      !isInMemory(one) &&
       !isVolumeLeftOut(view, one) &&
       !volumes.some(({ volume }) => volume === one),
   );
@@ -188,7 +188,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
         isLocalVolume(volume) ? [] : [`volume ${volume.name}, which is on shared storage`],
       ),
       ...allVolumes
-        .filter(isInMemory)
+        .filter((one) => isInMemory(one.volume))
         .map(({ volume }) => `volume ${volume.name}, which is only in memory`),
       ...lacksOf(project, [
         ...Object.keys(files),
