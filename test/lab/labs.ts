@@ -196,7 +196,7 @@ export const labs: Readonly<Record<string, LabRow>> = {
     help: 'Try every limit on three managers, and print their longest pauses: [ONLY=name,…]',
     script: 'limits.ts',
     args: ({ ONLY }) => (ONLY ? [ONLY] : []),
-    short: ['ONLY=secrets'],
+    short: ['ONLY=secrets,services'],
     isAlone: true,
   },
 };

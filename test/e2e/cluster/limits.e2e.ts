@@ -3,7 +3,7 @@ import { casesAboveLimits, casesAtLimits, type LimitCase } from '../../lab/limit
 import { type LimitCluster, openLimitCluster } from '../../lab/limit-cluster.ts';
 import { eventually } from '../product/world.ts';
 
-// Three managers and another application. `make lab-limits` also tries the limits that take longer.
+// Three managers and another application. `make lab-limits` also tries the limits that need idle processors.
 let cluster: LimitCluster;
 
 beforeAll(async () => {
@@ -18,7 +18,7 @@ async function expectUndisturbed(name: string, one: LimitCase): Promise<void> {
   expect(await cluster.state()).toBe(before);
 }
 
-test.for(['rtp', 'secrets', 'services'] as const)(
+test.for(['rtp', 'secrets'] as const)(
   'at the limit, %s can be deployed, inspected, updated and removed without an election',
   { timeout: 300_000 },
   (name) => expectUndisturbed(name, casesAtLimits[name]),
