@@ -11,7 +11,7 @@ import { isCurrent, isLeaving, tasksInReach } from '../facts.ts';
 import { versionsOf } from '../revisions.ts';
 import { isHalted } from '../update.ts';
 import { reasonOfWait } from '../updates/waiting-update.ts';
-import { versionOf } from '../versions.ts';
+import { knownVersions, versionOf } from '../versions.ts';
 
 /** The files that a writable path on a node has to have. `refs` has them, and `tasks` mount the path there. */
 export type WantedFiles = {
@@ -42,6 +42,7 @@ export const wantedFilesOf: (view: View, projectName: string) => readonly Wanted
 
 function votesOf(view: View, service: ServiceObject): Vote[] {
   if (service.desired === 'removed' || pathsOf(service.spec).length === 0) return [];
+  if (knownVersions(service).every((one) => filledPathsOf(one.refs).length === 0)) return [];
   const staying = tasksInReach(view, service.id).filter(
     // A container of `compose run` only has a say while it runs.
     (one) => !isLeaving(one) && (service.run === undefined || !hasEnded(one)),
