@@ -65,16 +65,15 @@ export function isSameJson(a: unknown, b: unknown): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** Compares plain data, whatever the order of its keys. */
+/** Compares plain data, whatever the order of its keys. As in JSON, a key without a value counts as absent. */
 export function isEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (Array.isArray(a) && Array.isArray(b))
     return a.length === b.length && a.every((one, index) => isEqual(one, b[index]));
-  const keys = Object.keys(a);
   return (
     Array.isArray(a) === Array.isArray(b) &&
-    keys.length === Object.keys(b).length &&
-    keys.every((key) => isEqual(Reflect.get(a, key), Reflect.get(b, key)))
+    Object.keys(a).every((key) => isEqual(Reflect.get(a, key), Reflect.get(b, key))) &&
+    Object.keys(b).every((key) => Object.hasOwn(a, key) || Reflect.get(b, key) === undefined)
   );
 }

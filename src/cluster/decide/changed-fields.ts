@@ -1,5 +1,5 @@
 import { hideSecrets, isSecretName } from '../../base/hide-secrets.ts';
-import { isRecord } from '../../base/record.ts';
+import { isEqual, isRecord } from '../../base/record.ts';
 import { shorten } from '../../base/shorten.ts';
 import { bytesSize } from '../../base/units.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
@@ -147,7 +147,7 @@ function valueChange(path: string, before: string, after: string): FieldChange {
 }
 
 function isSame(before: unknown, after: unknown): boolean {
-  return stableText(before) === stableText(after);
+  return isEqual(before ?? null, after ?? null);
 }
 
 function firstOf(list: unknown): unknown {

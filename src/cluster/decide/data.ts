@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import { AppError } from '../../base/app-error.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
@@ -8,7 +9,6 @@ import { isLoginKey } from '../lower/logins.ts';
 import { isPartKey } from '../lower/project-files.ts';
 import { allOf, type View } from '../state/view.ts';
 import { type IdGenerator, put, remove, unstored } from './draft.ts';
-import { stableText } from './stable-text.ts';
 import { servicesUsing, userNames } from './users.ts';
 import type { Ownership } from '../../model/access/ownership.ts';
 
@@ -110,7 +110,7 @@ export function decideDataLabels(view: View, { kind, name, labels, dataBase64 }:
       message: `${kind} ${found.name} has another content, and only updates to Labels are allowed`,
       hint: `give the new content another name, such as ${found.name}-v2`,
     });
-  return stableText(labels) === stableText(found.labels) ? [] : [put({ ...found, labels })];
+  return isEqual(labels, found.labels) ? [] : [put({ ...found, labels })];
 }
 
 /** Errors: those of `findData`; CLUSTER_DATA_IN_USE. */

@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { autoscaleOf } from '../../model/services/autoscale.ts';
@@ -94,7 +95,7 @@ export function recordRevision(
     isRepeated &&
     commit === same.commit &&
     same.deployment?.adoptedFrom === undefined &&
-    stableText([kept ?? null, texts]) === stableText([same.kept ?? null, same.source ?? []])
+    isEqual([kept ?? null, texts], [same.kept ?? null, same.source ?? []])
   )
     return [];
   const record = newRecord(view, deployment, { deployed, origin });
@@ -198,8 +199,8 @@ function keptSourceOf(
   if (before?.kept === undefined) return { kept: undefined, changes: [] };
   // A newer image for the same tag changes nothing that the files say.
   const versions = versionsOf(view, before);
-  const isSame = Object.entries(project.services).every(
-    ([name, spec]) => stableText(spec) === stableText(versions[name]?.spec ?? null),
+  const isSame = Object.entries(project.services).every(([name, spec]) =>
+    isEqual(spec, versions[name]?.spec),
   );
   return { kept: isSame ? before.kept : { ...before.kept, isAmended: true }, changes: [] };
 }

@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { AppError } from '../../base/app-error.ts';
 import { autoscaleOf } from '../../model/services/autoscale.ts';
@@ -16,7 +17,6 @@ import { secretValuesOf } from './revisions/hidden-secrets.ts';
 import type { IdGenerator } from './draft.ts';
 import { isGlobal } from './neighbours.ts';
 import { deployedMsOf, hasFailed, isSameContent, presentRevision, versionsOf } from './revisions.ts';
-import { stableText } from './stable-text.ts';
 import { problem } from './stack-objects.ts';
 import { decideStack, type StackDecision } from './stack.ts';
 import { projectGraph } from './facts.ts';
@@ -320,7 +320,7 @@ function changesBetween(
   if (ofServices.length > 0) return ofServices;
   return (['network', 'volume'] as const).flatMap((kind) =>
     Object.entries(after[`${kind}s`])
-      .filter(([key, one]) => stableText(one) !== stableText(before[`${kind}s`][key] ?? null))
+      .filter(([key, one]) => !isEqual(one, before[`${kind}s`][key] ?? null))
       .map(([key]) => `${kind} ${key}: ${Object.hasOwn(before[`${kind}s`], key) ? 'changed' : 'added'}`),
   );
 }

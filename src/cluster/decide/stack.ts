@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import { type Diagnostic, sortDiagnostics } from '../../base/diagnostic.ts';
 import { sha256Hex } from '../../base/sha256.ts';
@@ -279,7 +280,7 @@ function projectChanges(view: View, deployment: PreparedDeployment): Change[] {
     ...placedAfter(existing?.placedFiles, deployment),
     desired: 'present' as const,
   };
-  if (existing !== undefined && isSame({ ...kept, ...fields }, existing)) return [];
+  if (existing !== undefined && isEqual({ ...kept, ...fields }, existing)) return [];
   return [put({ kind: 'project', id: name, ...unstored, ...kept, ...fields })];
 }
 
@@ -377,7 +378,7 @@ function serviceChanges(
   const service = { ...defined, ...sparing(copies, version.specHash) };
   const changes =
     existing !== undefined &&
-    isSame(
+    isEqual(
       {
         ...service,
         version: existing.version,
@@ -452,8 +453,4 @@ function orphansOf(view: View, deployment: Deployment): ServiceObject[] {
   return servicesOfProject(view, deployment.project.name).filter(
     (one) => one.run === undefined && !known.has(one.name) && one.desired !== 'removed',
   );
-}
-
-function isSame(a: unknown, b: unknown): boolean {
-  return stableText(a) === stableText(b);
 }

@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import { derived } from '../../base/derived.ts';
 import type { Service } from '../../model/project.ts';
 import { type ContainerUpdate, updatedSpec } from '../../model/services/updated-spec.ts';
@@ -131,7 +132,7 @@ export function onPresentObjects(
   { networks, volumes }: Pick<ServiceRefs, 'networks' | 'volumes'>,
 ): ServiceVersion {
   const refs: ServiceRefs = { ...version.refs, networks, volumes };
-  if (stableText(refs) === stableText(version.refs)) return version;
+  if (isEqual(refs, version.refs)) return version;
   return { ...version, refs, specHash: sha256Hex(stableText([version.specHash, refs])) };
 }
 

@@ -1,8 +1,8 @@
+import { isEqual } from '../../base/record.ts';
 import { AppError, isAppError, messageOf } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import { askedPauseMs, isFinal, retryAfterMsMax } from '../../base/failure.ts';
 import type { Log } from '../../base/log.ts';
-import { stableText } from '../../cluster/decide/stable-text.ts';
 import { decideOutbox } from '../../cluster/notifications/decide.ts';
 import { type Sightings, sightingsAfter } from '../../cluster/notifications/sightings.ts';
 import { changesCollection, putRecord, recordOf, recordsOf } from '../../cluster/state/records.ts';
@@ -185,7 +185,7 @@ async function update(
     if (receiver === undefined) return [];
     const before = outboxOf(view, name);
     const after = tidied(change(before, { view, receiver, id }));
-    return stableText(after) === stableText(before) ? [] : [putRecord(outboxRecords, name, after)];
+    return isEqual(after, before) ? [] : [putRecord(outboxRecords, name, after)];
   };
   if (decide(store.view(), '').length > 0)
     await records.write((view, ids) => ({ changes: decide(view, ids.id()), result: null }));

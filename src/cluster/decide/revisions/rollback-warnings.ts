@@ -1,9 +1,9 @@
+import { isEqual } from '../../../base/record.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import { overridePath } from '../../../model/revisions/override.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { hasFailed, isSameContent, presentRevision, versionsOf } from '../revisions.ts';
-import { stableText } from '../stable-text.ts';
 import { problem } from '../stack-objects.ts';
 import { resultOf } from './deployment-result.ts';
 import { sourceOfRevision } from './kept-source.ts';
@@ -66,7 +66,7 @@ function formerOverride(view: View, revision: RevisionObject, present: RevisionO
   const [before, after] = [versionsOf(view, present), versionsOf(view, revision)];
   const hostsOf = (versions: typeof before): string[] =>
     Object.values(versions).flatMap(({ spec }) => routesOf(spec).map((route) => route.host));
-  const isChanged = (a: unknown, b: unknown): boolean => stableText(a ?? null) !== stableText(b ?? null);
+  const isChanged = (a: unknown, b: unknown): boolean => !isEqual(a ?? null, b ?? null);
   const undone = [
     ...hostsOf(before).flatMap((host) =>
       words.has(host) && !hostsOf(after).includes(host) ? `removes the domain ${host}` : [],

@@ -1,3 +1,4 @@
+import { isEqual } from '../../../base/record.ts';
 import { runAtOnce, type Steps } from '../../../base/pacer.ts';
 import { refersToHost } from '../../../model/data/mount-kinds.ts';
 import { supports } from '../../../model/node-version.ts';
@@ -35,7 +36,6 @@ import { Ranking, replacedTasks, type UsedNode } from './ranking.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
-import { stableText } from '../stable-text.ts';
 import { isTemplate } from '../../lower/templates.ts';
 import { kinOf } from './kin.ts';
 
@@ -291,7 +291,7 @@ class Pass {
       hint,
       ...(lostNodeId !== undefined && { fact: { kind: 'fits-lost-node', nodeId: lostNodeId } as const }),
     };
-    if (stableText(task.status.error) !== stableText(error))
+    if (!isEqual(task.status.error, error))
       this.changes.push(patch<'task'>(task, { status: { ...task.status, state: 'pending', error } }));
   }
 
