@@ -127,8 +127,42 @@ describe('the volumes of an application', () => {
       pass(3),
     ]);
     expect(rig.tasks().map((one) => one.nodeId)).toEqual(['node1', 'node1']);
-    expect([along !== null, rig.standbys.earlierPromotion('shop_data')]).toEqual([true, null]);
+    expect(along).not.toBeNull();
     expect(copiesIn(rig)).toEqual(joint);
+  });
+
+  test.for(['15 minutes have passed', 'the former node is back', 'the new node is lost'])(
+    'are not promoted again by a repeated command, until %s',
+    async (end) => {
+      const rig = await setUp({}, { versions, given: site({}) });
+      const areSkipped = async () => {
+        const asked = Promise.all(apart.map(rig.standbys.takeEarlierPromotion));
+        await pass(1);
+        return (await asked).map((one) => one !== null);
+      };
+      await rig.cut('node2');
+      await Promise.all([rig.promote('shop_files'), pass(3)]);
+      expect(await areSkipped()).toEqual([true, true]);
+      await pass(61);
+      expect(await areSkipped()).toEqual([true, true]);
+      if (end === 'the former node is back') await rig.change('node2', { status: 'ready' });
+      else if (end === 'the new node is lost') await rig.cut('node1');
+      else await pass(14 * 60);
+      expect(await areSkipped()).toEqual([false, false]);
+    },
+  );
+
+  test('keep their last copy when they outgrow max_pause, until different settings part them', async () => {
+    const rig = await setUp({}, { versions, given: site({ every: '10s' }) });
+    rig.nodes.volumesMax = 1;
+    await pass(120);
+    expect(copiesIn(rig)).toEqual(joint);
+    expect(rig.problems()).toMatchObject([
+      { severity: 'critical', fix: expect.stringContaining('max_pause') },
+    ]);
+    await rig.up(site({ every: '10s' }, { every: '11s' }));
+    await pass(30);
+    expect([copiesIn(rig), rig.problems()]).toEqual([apart, []]);
   });
 
   test('part when their settings differ, and join again', async () => {

@@ -44,7 +44,7 @@ export type Standbys = {
   readonly plan: (name: string) => Promotion;
   /** See `earlierPromotionOf`. */
   readonly earlierPromotion: (name: string) => EarlierPromotion | null;
-  /** Like `earlierPromotion`, but it waits for a companion's promotion, and finds each only once. */
+  /** Like `earlierPromotion`, but it waits for a companion's promotion, and notes the command. */
   readonly takeEarlierPromotion: (name: string) => Promise<EarlierPromotion | null>;
   /** `install` puts the copy in place, and then calls `store`. Errors: those of `plan`; CLUSTER_DATA_BUSY. */
   readonly promoting: <T>(

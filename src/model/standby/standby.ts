@@ -51,6 +51,8 @@ const recordShape = object({
   lostWrites: optional(object({ paths: listOf(text), nodeId: text, copiedMs: number, lostMs: number })),
   /** The volumes that the last promotion has covered, although no command has named them yet. */
   promoted: optional(object({ names: listOf(text), copiedMs: number, timeMs: number })),
+  /** When a command first named each volume of the last promotion. */
+  askedMs: optional(mapOf(number)),
   /** Why and when a joint copy with the volume's companions has failed. They get separate copies meanwhile. */
   apart: optional(object({ message: text, hint: optional(text), timeMs: number })),
   /** Why the last attempt has failed, and on the way to which node. */

@@ -140,14 +140,18 @@ export function decidePromotion(
   const lost = loss !== null &&
     paths.length > 0 && { lostWrites: { ...loss, paths, nodeId: group.nodeId } };
   const names = isAuto ? promotion.names : promotion.companions;
-  const unasked = names.length > 0 && { promoted: { names, copiedMs: copy.timeMs, timeMs: nowMs } };
+  const asked = promotion.names.filter((one) => !names.includes(one));
+  const done = {
+    promoted: { names, copiedMs: copy.timeMs, timeMs: nowMs },
+    askedMs: Object.fromEntries(asked.map((one) => [one, nowMs])),
+  };
   const copies = group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids);
   return [
     ...handOver(view, { group, to: copy.node, copies: copies.map((one) => withLoss(one, loss)) }, ids),
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
-    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former, ...lost, ...unasked }),
+    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former, ...lost, ...done }),
   ];
 }
 
