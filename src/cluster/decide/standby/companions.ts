@@ -3,7 +3,7 @@ import { nodesLacking } from '../../../model/node-version.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { groupOf } from '../locations/groups.ts';
 import { evidentObstacleOn, lastingObstacle, othersByLoad } from '../locations/move.ts';
-import { areCompanions, leaversOf, type Standby, standbysOf } from './groups.ts';
+import { areCompanions, formerGroupsOf, type Standby, standbysOf } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
 /** What one round copies. `group` includes the `joining` companions, which keep their own copies until it succeeds. */
@@ -37,9 +37,7 @@ function canJoin(view: View, first: Standby, other: Standby): boolean {
   if (get(view, 'node', first.group.nodeId)?.status !== 'ready') return false;
   if (!areCompanions(view, first.volume, other.volume)) return false;
   // Another group waits for this volume's first copy, and `first` may be waiting for that group.
-  const isAwaited = ({ volume }: Standby): boolean =>
-    volume.id !== first.volume.id && leaversOf(view, volume.id).includes(other);
-  if (standbysOf(view).some(isAwaited)) return false;
+  if (formerGroupsOf(view, other).some((one) => one.volume.id !== first.volume.id)) return false;
   const group = withoutRuns(view, jointGroup(view, first, other));
   return (
     nodesLacking(allOf(view, 'node'), 'jointCopies').length === 0 &&

@@ -1,3 +1,4 @@
+import { derived } from '../../../base/derived.ts';
 import { nodesLacking } from '../../../model/node-version.ts';
 import { leaseFor } from '../../../model/standby/lease.ts';
 import { rebootMsMax } from '../../../model/standby/policy.ts';
@@ -6,7 +7,7 @@ import type { StoreEvent } from '../../../model/transaction.ts';
 import { changesCollection } from '../../state/records.ts';
 import { allOf, type View } from '../../state/view.ts';
 import { servicesOf } from '../locations/groups.ts';
-import { copyOf, declaresStandby, leaversOf, type Standby, standbysOf } from './groups.ts';
+import { copyOf, declaresStandby, formerGroupsOf, type Standby, standbysOf } from './groups.ts';
 
 /** How a node keeps a service with a standby copy from writing beside that copy. */
 export type Fencing = {
@@ -17,14 +18,21 @@ export type Fencing = {
 };
 
 /** The fencing of a project's services that get standby copies, by their IDs. */
-export function fencingsOf(view: View, projectName: string): Map<string, Fencing> {
-  if (view.tables.node.size < 2 || !declaresStandby(view, projectName)) return new Map();
-  return new Map(
-    standbysOf(view).flatMap((one) =>
-      one.isDeclared ? one.group.serviceIds.map((id) => [id, fencingOf(view, one)]) : [],
-    ),
-  );
+export function fencingsOf(view: View, projectName: string): ReadonlyMap<string, Fencing> {
+  return view.tables.node.size < 2 || !declaresStandby(view, projectName)
+    ? new Map()
+    : allFencings(view);
 }
+
+const allFencings = derived(
+  (view: View): ReadonlyMap<string, Fencing> =>
+    new Map(
+      standbysOf(view).flatMap((one) => {
+        const fencing = fencingOf(view, one);
+        return one.isDeclared ? one.group.serviceIds.map((id) => [id, fencing]) : [];
+      }),
+    ),
+);
 
 function fencingOf(view: View, standby: Standby): Fencing {
   const { failover, failoverAfterMs } = standby.policy;
@@ -35,10 +43,7 @@ function fencingOf(view: View, standby: Standby): Fencing {
 }
 
 function hasCopy(view: View, standby: Standby): boolean {
-  return (
-    copyOf(view, standby) !== null ||
-    standbysOf(view).some((one) => leaversOf(view, one.volume.id).includes(standby))
-  );
+  return copyOf(view, standby) !== null || formerGroupsOf(view, standby).length > 0;
 }
 
 /** For how long the node of the volumes must be down before their copy takes over without a command. */
@@ -46,7 +51,7 @@ export function failoverDelayMs(view: View, { policy }: Standby): number {
   return Math.max(policy.failoverAfterMs, hasFixedTimes(view) ? rebootMsMax : 0);
 }
 
-/** The projects whose fencing may change with this event, because their copy has come or gone. */
+/** The projects whose fencing may change with this event, because it changes the record of their copy. */
 export function projectsOfChangedCopy(view: View, event: StoreEvent): string[] {
   const { object } = event;
   if (object.kind !== 'record' || !changesCollection([event], standbyRecords)) return [];

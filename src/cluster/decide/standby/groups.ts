@@ -202,3 +202,8 @@ export function leaversOf(view: View, id: string): Standby[] {
       originalsOf(view, record).some((volume) => one.group.volumeIds.includes(volume.id)),
   );
 }
+
+/** The groups that a standby has left, and whose records still have its only copy. */
+export function formerGroupsOf(view: View, standby: Standby): Standby[] {
+  return standbysOf(view).filter((one) => leaversOf(view, one.volume.id).includes(standby));
+}
