@@ -28,12 +28,7 @@ export async function withNameHint(
   const isMissing =
     isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND') || isAppError(error, 'DAEMON_IMAGE_NOT_FOUND');
   if (!isMissing || verb === undefined) return error;
-  const all = await (await context.daemon()).call(listServices, {}).catch((reason: unknown) => {
-    // A worker has no list.
-    if (isAppError(reason)) return [];
-    throw reason;
-  });
-  const services = all.filter((one) => !isStandalone(one.projectName));
+  const services = await visibleServices(context);
   for (const name of words) {
     const ofApplication = services.find((one) => one.projectName === name);
     const { projectName, serviceName } =
@@ -45,4 +40,16 @@ export async function withNameHint(
     return new AppError({ ...error.toJSON(), hint: `${name} is ${what}: ${command}` });
   }
   return error;
+}
+
+/** Lists the services of all applications for a hint, or none if the daemon refuses. */
+export async function visibleServices(
+  context: CliContext,
+): Promise<{ readonly projectName: string; readonly serviceName: string }[]> {
+  const all = await (await context.daemon()).call(listServices, {}).catch((reason: unknown) => {
+    // A worker has no list.
+    if (isAppError(reason)) return [];
+    throw reason;
+  });
+  return all.filter((one) => !isStandalone(one.projectName));
 }

@@ -1,6 +1,10 @@
 import { composeVerb } from '../application/compose-verb.ts';
+import type { ComposeFlags } from '../compose/flags.ts';
+import { usage } from '../compose/options.ts';
+import type { CliContext } from '../context.ts';
 import type { Definition } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
+import { visibleServices } from '../name-hint.ts';
 
 const history = composeVerb(
   { words: 'app history', original: 'history' },
@@ -9,8 +13,30 @@ const history = composeVerb(
 );
 
 function startOrStop(original: 'start' | 'stop'): Definition {
-  return composeVerb({ words: `app ${original}`, original }, async (context, flags, { args, options }) =>
-    (await import('../compose/change.ts')).change(context, flags, original, args, options),
+  return composeVerb(
+    { words: `app ${original}`, original },
+    async (context, flags, { args, options }) => {
+      const [name] = args;
+      if (name !== undefined && (await isApplication(context, name, flags)))
+        throw usage(
+          `${name} is an application, but this command takes the names of services`,
+          `flotilla app ${original} -p ${name}`,
+        );
+      await (await import('../compose/change.ts')).change(context, flags, original, args, options);
+    },
+  );
+}
+
+/** Whether a word names an application, and no service of the chosen one. */
+async function isApplication(
+  context: CliContext,
+  name: string,
+  { projectName }: ComposeFlags,
+): Promise<boolean> {
+  const services = await visibleServices(context);
+  return (
+    services.some((one) => one.projectName === name) &&
+    !services.some((one) => one.projectName === projectName && one.serviceName === name)
   );
 }
 
