@@ -1,8 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createClient } from '../../src/api/client.ts';
+import { listServices } from '../../src/api/services.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { checkoutOf, linkCheckout } from '../../src/cli/application/application.ts';
 import type { CliContext } from '../../src/cli/context.ts';
@@ -99,6 +101,24 @@ describe('the application of a command', () => {
     expect(await laptop().run(line)).toMatchObject({ code: 3, requests: [] }),
   );
 
+  test.for([
+    ['app stop blog', 'flotilla app stop -p blog'],
+    ['app start shop', 'flotilla app start -p shop'],
+    ['app stop wiki', undefined],
+  ])('`%s` suggests %s if shop has a service named like the application wiki', async ([line, hint]) => {
+    const { seen, context } = laptop().open();
+    const client = await context.daemon();
+    const services = ['shop', 'blog', 'wiki'].map((projectName) => ({
+      projectName,
+      serviceName: 'wiki',
+    }));
+    const call = async (operation, input) =>
+      operation === listServices ? services : client.call(operation, input);
+    await runIn(Object.assign(context, { daemon: async () => ({ ...client, call }) }), line.split(' '));
+    expect(/flotilla app .*/.exec(seen.text)?.[0]).toBe(hint);
+    expect(seen.requests.length > 0).toBe(hint === undefined);
+  });
+
   test('is never that of a compose file above its repository, or in the home directory', async () => {
     const { home, open } = laptop();
     writeFileSync(join(home, 'compose.yaml'), 'name: home');
@@ -137,6 +157,41 @@ describe('a linked checkout', () => {
   ])('sends `%s` with %j to %s', async ([line, place, address, path]) => {
     const ran = await (await linked()).run(line, place);
     expect([ran.address, ran.requests[0]]).toEqual([address, expect.stringContaining(path)]);
+  });
+
+  test.for<[string, string, object, boolean, number]>([
+    ['volume rm db', 'n', {}, true, 0],
+    ['volume rm db', 'y', {}, true, 1],
+    ['volume rm -f db', 'n', {}, true, 1],
+    ['volume ls', 'n', {}, true, 1],
+    ['volume rm db', 'n', { dir: 'shop/vendor' }, false, 1],
+    ['volume rm db', 'n', { more: { DOCKER_CONTEXT: 'default' } }, false, 1],
+  ])(
+    'at a terminal, `%s` with the answer %s and %j names the server: %s',
+    async ([line, answer, place, isNoted, count]) => {
+      const { seen, context } = (await linked()).open(place);
+      const local = { ...(await context.daemon()), machine: undefined };
+      const stdin = Object.assign(Readable.from([answer]), { isTTY: true });
+      Object.assign(context.out, { isTty: true });
+      await runIn(Object.assign(context, { stdin, daemon: async () => local }), line.split(' '));
+      expect([seen.text.includes('flotilla --context prod'), seen.requests.length]).toEqual([
+        isNoted,
+        count,
+      ]);
+    },
+  );
+
+  test("only warns a script whose `volume rm` doesn't go to the server", async () => {
+    const { run } = await linked();
+    expect(await run('volume rm db')).toMatchObject({
+      address: 'local',
+      text: expect.stringContaining('works on this machine'),
+    });
+    await run('context use prod');
+    expect(await run('volume rm db')).toMatchObject({
+      address: 'ssh://far',
+      text: expect.not.stringContaining('note:'),
+    });
   });
 
   test('keeps its link after a deployment elsewhere', async () => {

@@ -6,7 +6,7 @@ import { makeDirSync, removeTreeSync, replaceFileSync } from '../../os/sync-file
 import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
 import type { CliContext } from '../context.ts';
 import { readJson } from '../docker-config.ts';
-import { defaultContext, findContext, isMachineGiven, ownFileOf } from '../remote/contexts.ts';
+import { defaultContext, findContext, isMachineGiven, ownFileOf, remoteOf } from '../remote/contexts.ts';
 
 type Place = Pick<CliContext, 'env' | 'cwd'>;
 
@@ -51,16 +51,45 @@ export function removeLink(env: Place['env'], { directory }: Link): void {
 export function followLink(context: CliContext): void {
   const link = isMachineGiven(context.env) ? null : findLink(context);
   if (link?.server == null) return;
-  const isAddress = link.server.includes('://');
-  if (!isAddress && link.server !== defaultContext && findContext(context.env, link.server) === null)
+  if (
+    !isAddress(link.server) &&
+    link.server !== defaultContext &&
+    findContext(context.env, link.server) === null
+  )
     throw new AppError({
       code: 'CLI_CONTEXT',
       message: `${link.directory} is linked to the context "${link.server}", which does not exist`,
       hint: 'flotilla context link CONTEXT, or flotilla context unlink',
     });
-  const option = `${isAddress ? '--host' : '--context'} ${link.server}`;
   if (link.server !== defaultContext)
-    context.linkNote = `note: Docker's commands, such as compose and volume rm, only reach this server with ${option}\n`;
+    context.linkNote =
+      "note: Docker's commands, such as compose and volume rm, " +
+      `only reach this server with ${optionFor(link.server)}\n`;
   // NOTE: this is the environment of the process, which `--context` changes in the same way.
-  Object.assign(context.env, { [isAddress ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server });
+  Object.assign(context.env, {
+    [isAddress(link.server) ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server,
+  });
+}
+
+/** Says so if a command of Docker's goes to another machine than the checkout's server. Out: whether it has said so. */
+export async function noteIgnoredLink(context: CliContext): Promise<boolean> {
+  const { env, isCalledDocker } = context;
+  const server = isMachineGiven(env) || isCalledDocker === true ? null : findLink(context)?.server;
+  if (server == null || server === defaultContext) return false;
+  const address = isAddress(server) ? server : findContext(env, server)?.host;
+  const remote = remoteOf(env);
+  if (address === undefined || address === remote?.address) return false;
+  await context.err.write(
+    `note: this command works on ${remote?.origin ?? 'this machine'}; ` +
+      `for the server of this checkout, begin it with: flotilla ${optionFor(server)}\n`,
+  );
+  return true;
+}
+
+function optionFor(server: string): string {
+  return `${isAddress(server) ? '--host' : '--context'} ${server}`;
+}
+
+function isAddress(server: string): boolean {
+  return server.includes('://');
 }

@@ -28,6 +28,7 @@ export const volumeLsCommand: Definition = defineCommand('volume ls', runVolumeL
 
 async function runVolumeLs({ options }: Parsed, context: CliContext): Promise<void> {
   const filters = readFilters(options['filter'], volumeFilters);
+  if (context.err.isTty) await (await import('../application/links.ts')).noteIgnoredLink(context);
   if (options['allNodes'] === true || options['kept'] === true)
     return (await import('./backups/cluster-volumes.ts')).listOnAllNodes(context, filters, options);
   const client = await context.daemon();

@@ -3,6 +3,7 @@ import { removeVolume } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { volumeNameIn } from '../volume-name.ts';
+import { noteIgnoredLink } from '../application/links.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -19,7 +20,9 @@ export const volumeRmCommand: Definition = defineCommand('volume rm', runVolumeR
 async function runVolumeRm({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   const isRenewed = options['renew'] === true;
-  if (options['force'] !== true) await confirmMachine(context, `Delete ${names.join(', ')}`);
+  const isLinkIgnored = await noteIgnoredLink(context);
+  if (options['force'] !== true)
+    await confirmMachine(context, `Delete ${names.join(', ')}`, { isLinkIgnored });
   await eachName(context, names, async (name) => {
     const path = await volumeNameIn(context, name);
     try {
