@@ -146,8 +146,7 @@ export function packTexts(
   base?: Uint8Array,
 ): PackedFiles {
   const names = [...texts.keys()].sort();
-  const parents = (name: string): string[] =>
-    name === '' ? [] : [...parents(parentOf(name)), parentOf(name)];
+  const parents = (name: string): string[] => withParents(name).slice(0, -1);
   // NOTE: `tar` makes the parents that an archive lacks, and a later entry replaces an earlier one.
   const dirs = base !== undefined || texts.has('') ? [] : [...new Set(['', ...names.flatMap(parents)])];
   const former = base === undefined ? new Uint8Array() : gunzipSync(base).subarray(0, -tarEnd.length);
@@ -171,10 +170,6 @@ export function packTexts(
     tarEnd,
   ]);
   return { archive: gzipSync(tar), digest: digestOf(tar) };
-}
-
-function parentOf(name: string): string {
-  return name.slice(0, Math.max(0, name.lastIndexOf('/')));
 }
 
 /** A directory has no content. */
