@@ -13,7 +13,7 @@ export type BuildVariables = {
   readonly withheld: readonly string[];
 };
 
-/** What `x-variables` gives a build. None of it is part of `build`, so a changed variable can be applied without one. */
+/** What `x-variables` gives a build. None of it is part of `build`, so a changed variable needs no new build. */
 export function buildVariablesOf(
   { build, environment = {} }: Service,
   stored: Variables = {},

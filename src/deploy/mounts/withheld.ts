@@ -83,8 +83,10 @@ export function without(
 /** `.env.local`, `.envrc`, `.flaskenv` and `prod.env` */
 const envName = /^\.env(?:rc$|[._-])|\.env$|^\.flaskenv$/;
 /** `env.production` and `app.env.bak`. Other endings, as in `env.py`, are too often those of source code. */
-const envOfStage =
-  /(?:^|\.)env(?:\.(?:local|dev|development|prod|production|live|stage|staging|test|testing|qa|docker|secrets?|bak|backup|old|orig|save))+$/;
+const envOfStage = new RegExp(
+  String.raw`(?:^|\.)env(?:\.(?:local|dev|development|prod|production|live|stage|staging|` +
+    'test|testing|qa|docker|secrets?|bak|backup|old|orig|save))+$',
+);
 const sourceCode = /\.[cm]?[jt]sx?$/;
 const example = /\b(?:example|sample|template|dist)\b/;
 

@@ -17,7 +17,10 @@ export type Present = {
 
 type Addition = Extract<OverrideAddition, { kind: 'database' }>;
 
-/** Checks that these services can get a database, and finds a network. Errors: DAEMON_BAD_REQUEST, CLI_NO_SUCH_SERVICE. */
+/**
+ * Checks that these services can get a database, and finds a network.
+ * Errors: DAEMON_BAD_REQUEST, CLI_NO_SUCH_SERVICE.
+ */
 export function databaseFor(
   { kind: database, variable }: WantedDatabase,
   clients: readonly string[],

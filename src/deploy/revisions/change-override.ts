@@ -91,7 +91,9 @@ async function* removeDatabase(client: Client<unknown>, project: string, kind: D
   if ((await client.call(listServices, { project })).some((one) => one.serviceName === service))
     for await (const event of client.events(downProject, { project, body: { services: [service] } }))
       yield { kind: 'progress', step: 'change', event };
-  const message = `the data stays in the volume ${scopedName(project, volume)}, which the database gets if you add it again`;
+  const message =
+    `the data stays in the volume ${scopedName(project, volume)}, ` +
+    'which the database gets if you add it again';
   yield { kind: 'warning', message };
 }
 

@@ -269,5 +269,6 @@ function hasContext({
 function withFiles({ revision, projectName }: LoadedProject['source']): string {
   return revision?.commit === undefined
     ? "run `flotilla compose up` in the project's directory"
-    : `make this change in the repository; for a changed variable, run \`flotilla git sync ${projectName}\` or \`flotilla deploy\``;
+    : 'make this change in the repository; ' +
+        `for a changed variable, run \`flotilla git sync ${projectName}\` or \`flotilla deploy\``;
 }

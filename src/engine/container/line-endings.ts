@@ -30,7 +30,9 @@ export function refuseCrlfScript(
     if (!/^#! *(?:\S+\/env +)?[^\s-]\S*\r\n/.test(head)) return;
     throw new AppError({
       code: 'ENGINE_COMMAND_NOT_FOUND',
-      message: `container ${container}: the script ${JSON.stringify(program)} has Windows line endings (CRLF), so its interpreter is not found`,
+      message:
+        `container ${container}: the script ${JSON.stringify(program)} ` +
+        'has Windows line endings (CRLF), so its interpreter is not found',
       fact: { kind: 'not-executable' },
       hint: 'save it with LF line endings; the line `* text=auto eol=lf` in .gitattributes makes Git keep them',
     });

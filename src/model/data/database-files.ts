@@ -56,7 +56,10 @@ export function databaseFilesAmong(files: readonly ListedFile[]): string[] {
 const families = {
   postgres: [
     /postg(?!rest)|pgvector|timescale/,
-    /^(?:\/var\/lib\/(?:postgresql|pgsql)(?:\/\d+)?(?:\/data|\/docker|\/main)?(?:\/pgdata)?|(?:\/home\/postgres)?\/pgdata(?:\/data)?)$/,
+    new RegExp(
+      '^(?:/var/lib/(?:postgresql|pgsql)(?:/\\d+)?(?:/data|/docker|/main)?(?:/pgdata)?|' +
+        '(?:/home/postgres)?/pgdata(?:/data)?)$',
+    ),
   ],
   mongo: [/mongo(?!ose)/, /^\/data(?:\/db|\/configdb)?$/],
   mysql: [/mysql|mariadb|percona/, /^\/var\/lib\/mysql(?:\/data)?$/],

@@ -12,9 +12,12 @@ export function publicDatabase(
   if (open[0] === undefined || service['x-public'] === true || !runsDatabase(service)) return null;
   const { target, published = '' } = open[0];
   return {
-    cause: `the database ${name} publishes port ${published || target} on all addresses, so other machines can connect to it`,
+    cause:
+      `the database ${name} publishes port ${published || target} on all addresses, ` +
+      'so other machines can connect to it',
     fix:
-      `remove \`ports\` from ${name}, which the other services don't need, or write "127.0.0.1:${published}:${target}". ` +
+      `remove \`ports\` from ${name}, which the other services don't need, ` +
+      `or write "127.0.0.1:${published}:${target}". ` +
       `In the override file (flotilla override set ${projectName} FILE), \`ports: !reset []\` closes it. ` +
       'To accept it, give the service `x-public: true`',
   };

@@ -8,8 +8,9 @@ MYSQL_PWD=$(value_of "$MARIADB_ROOT_PASSWORD" "$MARIADB_ROOT_PASSWORD_FILE")
 export MYSQL_PWD
 `;
 
-export const mariadbDump: string = `${login}mariadb-dump -u root --all-databases --single-transaction --routines --events --flush-privileges
-`;
+export const mariadbDump: string =
+  `${login}mariadb-dump -u root --all-databases ` +
+  '--single-transaction --routines --events --flush-privileges\n';
 
 /** Defines `for_databases STATEMENT`, which prints that statement for each database except the server's own. */
 const forDatabases = `
@@ -64,7 +65,8 @@ esac
 const loadAroundAccounts = `
 drops=$(for_databases 'DROP DATABASE')
 {
-  echo "CREATE TEMPORARY TABLE mysql.first_accounts SELECT Host h, User u, Priv p FROM mysql.global_priv WHERE $accounts;"
+  echo "CREATE TEMPORARY TABLE mysql.first_accounts \
+SELECT Host h, User u, Priv p FROM mysql.global_priv WHERE $accounts;"
   printf '%s\\n' 'SET foreign_key_checks = 0;' "$drops" "$header"
   LC_ALL=C sed '/^\\/\\*! FLUSH PRIVILEGES \\*\\/;$/d'
   cat <<'SQL'
@@ -87,5 +89,6 @@ case $line in
 esac
 `;
 
-export const mariadbLoad: string = `${login}${forDatabases}${chooseAccounts}${readHeader}${loadAroundAccounts}${upgradeSystemTables}printf '%s\\n' "$rights" | sql
-`;
+export const mariadbLoad: string =
+  `${login}${forDatabases}${chooseAccounts}${readHeader}${loadAroundAccounts}${upgradeSystemTables}` +
+  `printf '%s\\n' "$rights" | sql\n`;
