@@ -174,10 +174,7 @@ describe('a linked checkout', () => {
       const stdin = Object.assign(Readable.from([answer]), { isTTY: true });
       Object.assign(context.out, { isTty: true });
       await runIn(Object.assign(context, { stdin, daemon: async () => local }), line.split(' '));
-      expect([seen.text.includes('flotilla --context prod'), seen.requests.length]).toEqual([
-        isNoted,
-        count,
-      ]);
+      expect([seen.text.includes('--context prod'), seen.requests.length]).toEqual([isNoted, count]);
     },
   );
 

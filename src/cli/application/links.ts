@@ -81,7 +81,7 @@ export async function noteIgnoredLink(context: CliContext): Promise<boolean> {
   if (address === undefined || address === remote?.address) return false;
   await context.err.write(
     `note: this command works on ${remote?.origin ?? 'this machine'}; ` +
-      `for the server of this checkout, begin it with: flotilla ${optionFor(server)}\n`,
+      `for the server of this checkout, put ${optionFor(server)} before the command's name\n`,
   );
   return true;
 }

@@ -20,7 +20,7 @@ function startOrStop(original: 'start' | 'stop'): Definition {
       if (name !== undefined && (await isApplication(context, name, flags)))
         throw usage(
           `${name} is an application, but this command takes the names of services`,
-          `flotilla app ${original} -p ${name}`,
+          original === 'stop' ? `flotilla app stop -p ${name}` : `flotilla app start -p ${name}`,
         );
       await (await import('../compose/change.ts')).change(context, flags, original, args, options);
     },
