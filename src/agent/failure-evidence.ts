@@ -1,4 +1,5 @@
 import type { Engine } from '../engine/engine.ts';
+import { localhostFix } from '../model/ingress/closed-port.ts';
 import type { TaskStatus } from '../model/task-object.ts';
 import type { TaskEvidence } from '../model/service-update.ts';
 import type { AssignedTask } from '../model/assignment.ts';
@@ -106,8 +107,7 @@ function otherPorts(containers: Engine['containers'], containerId: string): stri
   const isExposed = (port: number): boolean => exposed.includes(`${port}/tcp`);
   if (open.some(isExposed)) return '';
   const hidden = local.find(isExposed);
-  if (hidden !== undefined)
-    return `; the container listens only on localhost (port ${hidden}), but should listen on 0.0.0.0`;
+  if (hidden !== undefined) return `; ${localhostFix('the server', hidden)}`;
   return open.length === 0 ? '' : `; the container listens on ${open.join(', ')}`;
 }
 

@@ -4,7 +4,7 @@ import { AppError } from '../base/app-error.ts';
 import { sha256Hex } from '../base/sha256.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import { copyLabels, keptName } from '../model/data/data-hold.ts';
-import { headBytes } from '../model/data/database-files.ts';
+import { headBytes, withoutLog } from '../model/data/database-files.ts';
 import { type DataPlace, ownDataPlaces, parentOf } from '../model/data/find-own-data.ts';
 import { type OwnData, ownDataLabels } from '../model/data/own-data.ts';
 import { containerKeepsData, volumeKeyOf } from '../model/generated-keys.ts';
@@ -151,11 +151,7 @@ async function placesOf(
     for await (const { kind, path } of engine.fileChanges(id)) {
       const node = own.node(toLatin1(path.slice(1)));
       if (node?.kind === 'dir' && kind === 'added') added.add(path);
-      if (
-        node?.kind !== 'file' ||
-        targets.some((one) => isWithin(one, path.replace(/-(?:wal|shm|journal)$/, '')))
-      )
-        continue;
+      if (node?.kind !== 'file' || targets.some((one) => isWithin(one, withoutLog(path)))) continue;
       const count = (counts.get(parentOf(path)) ?? 0) + 1;
       counts.set(parentOf(path), count);
       heads.set(path, count > headsInDirMax ? '' : headOf(own, node.path));

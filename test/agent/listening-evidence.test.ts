@@ -5,7 +5,7 @@ test.for([
   [{ open: [3000], local: [9229] }, /^refused$/],
   [{ open: [], local: [53] }, /^refused$/],
   [{ open: [8000], local: [] }, /listens on 8000$/],
-  [{ open: [], local: [3000] }, /only on localhost \(port 3000\)/],
+  [{ open: [], local: [3000] }, /only listens on localhost:3000/],
 ] as const)('a failed health check of a container with the ports %j says %s', async ([ports, text]) => {
   const containers = {
     get: () => ({ exposedPorts: ['3000/tcp'], healthLog: [{ exitCode: 1, output: 'refused' }] }),

@@ -197,7 +197,8 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     await waitUntil(areSaved, store.onCommit.bind(store), { clock, msMax: removalMsMax });
     if (!areSaved())
       yield warning(
-        'a former container stays until its data is saved, which needs free space on its disk; see flotilla volume ls --kept',
+        'a former container stays until its data is saved, which needs free space on its disk; ' +
+          'see flotilla volume ls --kept',
       );
     await recordSavedData(context);
   }
@@ -207,7 +208,8 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
       ({ target = '' }) => writtenPathOf(target) === one.path,
     );
     yield warning(
-      `the new container lacks the files that ${one.containerName} had written to ${one.path}. They are in a kept volume. ` +
+      `the new container lacks the files that ${one.containerName} had written to ${one.path}. ` +
+        'They are in a kept volume. ' +
         (isMounted === true ? '' : `The path has no volume yet; ${adviceFor(admitted, one)}. `) +
         keptAdvice(one.keptAs),
     );

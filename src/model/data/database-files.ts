@@ -31,8 +31,11 @@ const directorySigns: Readonly<Record<string, readonly RegExp[]>> = {
 /** The first bytes of the files of SQLite, Redis, Valkey, DuckDB, H2 and bbolt. */
 const fileHeads = /^(?:SQLite format 3|REDIS\d{4}|VALKEY\d{3}|.{8}DUCK|H:2,|.{16}\xed\xda\f\xed)/s;
 const fileNames = /^dump\.rdb$|\.(?:aof|sqlite3?)$/;
-/** SQLite and DuckDB keep their newest rows in files beside the database. */
-const logSuffix = /(?:-wal|-shm|-journal|\.wal)$/;
+
+/** The database of a log, in which SQLite and DuckDB keep their newest rows. Any other path stays as it is. */
+export function withoutLog(path: string): string {
+  return path.replace(/(?:-wal|-shm|-journal|\.wal)$/, '');
+}
 
 export function isDatabaseDirectory(names: readonly string[]): boolean {
   return Object.values(directorySigns).some((signs) =>
@@ -48,7 +51,7 @@ export function databaseFilesAmong(files: readonly ListedFile[]): string[] {
     ),
   );
   return files.flatMap(({ name }) =>
-    databases.has(name) || databases.has(name.replace(logSuffix, '')) ? name : [],
+    databases.has(name) || databases.has(withoutLog(name)) ? name : [],
   );
 }
 

@@ -1,6 +1,6 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { isDatabaseName, isLinkedFile } from '../generated-keys.ts';
-import { databaseFilesAmong, isDatabaseDirectory } from './database-files.ts';
+import { databaseFilesAmong, isDatabaseDirectory, withoutLog } from './database-files.ts';
 import type { OwnData } from './own-data.ts';
 
 /** What is known of a container's files. */
@@ -81,10 +81,6 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
   const isCovered = (path: string): boolean =>
     path !== '/' && (places.get(parentOf(path))?.form === 'directory' || isCovered(parentOf(path)));
   return [...places.values()].filter(({ path }) => named.includes(path) || !isCovered(path));
-}
-
-function withoutLog(file: string): string {
-  return file.replace(/(?:-wal|-shm|-journal|\.wal)$/, '');
 }
 
 export function parentOf(path: string): string {

@@ -23,11 +23,15 @@ export function closedPortFix(
   const meant = meantPortOf(closed, spec);
   if (meant !== undefined)
     return `give the route the port ${meant}: ${name} listens there, and ${port} is the published port`;
-  if (localPorts.includes(port))
-    return `make ${name} listen on 0.0.0.0:${port}: it only listens on localhost:${port}, which the proxy can't reach`;
+  if (localPorts.includes(port)) return localhostFix(name, port);
   if (otherPorts.length > 0)
     return `correct the port of the route: ${name} listens on port ${otherPorts.join(' and ')}, not on ${port}`;
   if (localPorts.length === 0) return null;
   const addresses = localPorts.map((one) => `localhost:${one}`).join(' and ');
   return `make ${name} listen on 0.0.0.0, and correct the port of the route: it only listens on ${addresses}`;
+}
+
+/** The fix for a server that has its port open only on localhost. */
+export function localhostFix(name: string, port: number): string {
+  return `make ${name} listen on 0.0.0.0:${port}: it only listens on localhost:${port}, which the proxy can't reach`;
 }

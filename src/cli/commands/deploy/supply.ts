@@ -43,7 +43,9 @@ export async function supplyMissing(
   if (!(await agrees(context, `Store ${namesOf(found)} from ${path} on the server?`)))
     return {
       isSupplied: false,
-      hint: `${path} has ${namesOf(found)}; to store all of its variables on the server, add --env-file ${shellWord(path)}`,
+      hint:
+        `${path} has ${namesOf(found)}; to store all of its variables on the server, ` +
+        `add --env-file ${shellWord(path)}`,
     };
   await store(context, project, found);
   return { isSupplied: true };
