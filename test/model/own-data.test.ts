@@ -87,5 +87,10 @@ test.for([
   expect(publicDatabase('shop', ['one', { ...service, ports: [{ target: 1 }] }]) !== null).toBe(
     isDatabase,
   );
-  expect(serverFilesIn(service, { source: 'files', target: '/data' }) !== null).toBe(isDatabase);
+  expect(serverFilesIn(service, { source: 'files', target: '/data' }, 'shop') !== null).toBe(isDatabase);
+});
+
+test('the server of an application that is named after a database is no database', () => {
+  const service = { image: 'node-postgres-server', build: {}, ports: [{ target: 1 }] };
+  expect(publicDatabase('node-postgres', ['server', service])).toBeNull();
 });

@@ -99,7 +99,7 @@ export function supportingServices(
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (isRouted(service)) return false;
-  if (runsDatabase(service.spec)) return true;
+  if (runsDatabase(service.spec, service.projectName)) return true;
   return hasData(view, service) && keepsProgramSince(view, previous, service.name);
 }
 

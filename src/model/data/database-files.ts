@@ -94,18 +94,17 @@ export function isDatabaseImage(image: string): boolean {
 }
 
 /**
- * Whether a service runs a well-known database. The name of a built image begins with that of its application, so only
- * its last word counts: `shop-postgres` is a database, and `postgres-demo-web` is not.
+ * Whether a service runs a well-known database. A built image is named after its application, so that prefix is left
+ * out. Of the rest, the last word counts: `shop-postgres` is a database, and `shop-postgres-api` is not.
  */
-export function runsDatabase({
-  image = '',
-  build,
-}: {
-  readonly image?: string;
-  readonly build?: unknown;
-}): boolean {
+export function runsDatabase(
+  { image = '', build }: { readonly image?: string; readonly build?: unknown },
+  projectName: string,
+): boolean {
+  const program = programOf(image);
   const lastWord =
-    programOf(image)
+    program
+      .slice(program.startsWith(`${projectName}-`) ? projectName.length : 0)
       .split(/[-_]/)
       .findLast((one) => !roleWords.test(one)) ?? '';
   return isDatabaseImage(image) && (build === undefined || isDatabaseImage(lastWord));

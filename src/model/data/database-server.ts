@@ -20,13 +20,15 @@ const fileOptions = /(?<= |^)(?:-D|--(?:dir|dbfilename|data-?dir|dbpath|storage\
 export function serverFilesIn(
   { image = '', build, entrypoint, command, environment }: Service,
   { source, target }: { readonly source: string; readonly target: string },
+  projectName: string,
 ): string | null {
   const family = databaseFamilyOf(image);
   const line = [...(entrypoint ?? []), ...(command ?? [])].join(' ');
   const isServer = line === '' || line.startsWith('-') || serverCommand.test(line);
   if (family === null || !isServer || onlyPrints.test(line)) return null;
   // Any application may keep its files in /data.
-  if (target === '/data' && !runsDatabase({ image, build }) && !serverCommand.test(line)) return null;
+  if (target === '/data' && !runsDatabase({ image, build }, projectName) && !serverCommand.test(line))
+    return null;
   const dir =
     family === 'postgres' ? cleanPath(environment?.['PGDATA'] ?? '/var/lib/postgresql/data') : '';
   const hasDir = dir !== '' && isWithin(target, dir);

@@ -9,7 +9,8 @@ export function publicDatabase(
   const open = (service.ports ?? []).filter(({ host_ip: ip = '' }) =>
     ['', '0.0.0.0', '::'].includes(ip),
   );
-  if (open[0] === undefined || service['x-public'] === true || !runsDatabase(service)) return null;
+  if (open[0] === undefined || service['x-public'] === true || !runsDatabase(service, projectName))
+    return null;
   const { target, published = '' } = open[0];
   return {
     cause:

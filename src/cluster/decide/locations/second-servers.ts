@@ -80,7 +80,7 @@ function changedDatabaseIds(view: View, changes: readonly Change[]): string[] {
 function serversOf(view: View, service: ServiceObject): Server[] {
   if (!isDatabaseImage(service.spec.image ?? '')) return [];
   return placesWritten(view, service).flatMap((place) => {
-    const files = serverFilesIn(service.spec, place);
+    const files = serverFilesIn(service.spec, place, service.projectName);
     return files === null || place.source.includes('{{') ? [] : { service, place, files };
   });
 }

@@ -115,8 +115,8 @@ function judge(view: View, deployment: PreparedDeployment, rivalry: Rivalry): Di
   const { staying, reason, oldPlace, newName, newPlace } = rivalry;
   const newSpec = project.services[newName];
   const isDatabase =
-    serverFilesIn(staying.spec, oldPlace) !== null ||
-    (newSpec !== undefined && serverFilesIn(newSpec, newPlace) !== null) ||
+    serverFilesIn(staying.spec, oldPlace, project.name) !== null ||
+    (newSpec !== undefined && serverFilesIn(newSpec, newPlace, project.name) !== null) ||
     hasFoundDatabase(view, deployment, rivalry);
   const before = projectGraph(view, project.name).services.get(newName);
   const isNewWriter =
@@ -152,7 +152,7 @@ function hasFoundDatabase(
     .flatMap((other) =>
       placesWritten(view, other).filter(
         (one) =>
-          serverFilesIn(other.spec, one) !== null ||
+          serverFilesIn(other.spec, one, project.name) !== null ||
           (one.source !== source && isWithin(source, one.source)),
       ),
     );
