@@ -34,6 +34,11 @@ export function builtInVariables(build: Build | undefined): 'all' | readonly str
   return given === true ? 'all' : null;
 }
 
+/** Whether a service has the keys of a generated one. `volume add` gives `x-keep-data` to other services, too. */
+export function isGeneratedService(service: Partial<Service>): boolean {
+  return keepDataKey in service && builtInVariables(service.build) !== null;
+}
+
 /** The service whose settings a worker or a migration shares. */
 export function settingsOwnerOf(service: Service | undefined): string | undefined {
   const name = service?.['x-settings-of'];

@@ -194,7 +194,8 @@ test('a command that waits for an earlier update fails if that is rolled back', 
 
 test('a generated container that is stopped as unhealthy has failed, unless another one is starting', () => {
   const ended = { state: 'stopping', health: 'unhealthy' } as const;
-  const generated = { 'x-keep-data': true };
+  const generated = { 'x-keep-data': true, build: { 'x-variables': [] } };
+  expect(verdictOn(ended, {}, { 'x-keep-data': true })).not.toContain('is unhealthy');
   expect(verdictOn(ended, {})).not.toContain('is unhealthy');
   expect(verdictOn(ended, {}, generated)).toContain('is unhealthy');
   expect(verdictOn(ended, { health: 'starting' }, generated)).not.toContain('is unhealthy');

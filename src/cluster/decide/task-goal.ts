@@ -1,4 +1,4 @@
-import { keepDataKey } from '../../model/generated-keys.ts';
+import { isGeneratedService } from '../../model/generated-keys.ts';
 import { seeLogs } from '../../base/error-fact.ts';
 import { isQuiet, tasksInReach } from './facts.ts';
 import { derived } from '../../base/derived.ts';
@@ -135,7 +135,8 @@ function isEndedByPolicy(view: View, task: TaskObject): boolean {
     desired === 'running' && status.desired === 'running' && status.state === 'stopping';
   return (
     isStopping &&
-    service?.spec[keepDataKey] !== undefined &&
+    service !== undefined &&
+    isGeneratedService(service.spec) &&
     hasRestarted(service, task) &&
     !isAnyStarting(view, task)
   );
