@@ -45,7 +45,7 @@ export function settingsOwnerOf(service: Service | undefined): string | undefine
   return typeof name === 'string' ? name : undefined;
 }
 
-/** Gives each service with `x-settings-of` the variables, volumes and dependencies of the other service. */
+/** Gives each service with `x-settings-of` the other's volumes and dependencies. The loader adds the variables. */
 export function withSharedSettings(project: Project): Project {
   const all = Object.entries(project.services);
   if (all.every(([, one]) => settingsOwnerOf(one) === undefined)) return project;
@@ -64,7 +64,6 @@ export function withSharedSettings(project: Project): Project {
       name,
       {
         ...own,
-        environment: { ...own.environment, ...owner.environment },
         ...(needed.length > 0 && { depends_on: { ...Object.fromEntries(needed), ...own.depends_on } }),
         ...(volumes.length > 0 && { volumes: [...(own.volumes ?? []), ...volumes] }),
       },

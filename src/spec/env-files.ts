@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../base/diagnostic.ts';
+import { settingsOwnerOf } from '../model/generated-keys.ts';
 import type { EnvFile, Project, Service } from '../model/project.ts';
 import { envFileError, parseDotenv, parseRawEnv } from './dotenv/parse.ts';
 import type { DotenvResult } from './dotenv/parse.ts';
@@ -44,6 +45,15 @@ export function resolveEnvFiles(
           phases.resolveEnvironment || envFiles === undefined ? rest : { ...rest, env_file: envFiles };
     }
     services[name] = next;
+  }
+  // The variables of `x-settings-of` rank above a service's env files, and below its `environment`.
+  for (const [name, own] of Object.entries(services)) {
+    const written = project.services[name]?.environment ?? {};
+    const shared = Object.entries(services[settingsOwnerOf(own) ?? '']?.environment ?? {}).filter(
+      ([key]) => !Object.hasOwn(written, key),
+    );
+    if (shared.length > 0)
+      services[name] = { ...own, environment: { ...own.environment, ...Object.fromEntries(shared) } };
   }
   return { ...project, services };
 }

@@ -274,3 +274,22 @@ test('a Containerfile is not passed over silently', async () => {
     'rename it to Dockerfile',
   );
 });
+
+test("a worker's own variables win over web's, and web's over the env file", async () => {
+  const override = 'services: {web: {environment: {A: web, B: web}}, mailer: {environment: {A: own}}}';
+  const { services } = await run({ ...server, Procfile, '.env': 'A=file\nB=file' }, { override });
+  expect(services.mailer.environment).toMatchObject({ A: 'own', B: 'web' });
+});
+
+test("a job gets web's stored variables and its database", async () => {
+  const override = 'jobs: {report: {image: shop-web, x-settings-of: web, triggers: {manual: true}}}';
+  const { services } = await run(server, {
+    override,
+    databases: ['postgres'],
+    variables: { A: { value: 'stored' } },
+  });
+  expect(services.report.environment).toMatchObject({
+    A: 'stored',
+    DATABASE_URL: expect.stringContaining('@db:'),
+  });
+});
