@@ -1,7 +1,9 @@
 import { findOwnData, saveOwnData } from '../../api/own-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { waitUntil } from '../../base/wait-until.ts';
+import { optionCommand } from '../../model/app-options.ts';
 import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
 import {
   type OwnData,
@@ -9,6 +11,7 @@ import {
   ownDataLabels,
   ownDataText,
   savedCopiesMax,
+  isOwnDatabase,
 } from '../../model/data/own-data.ts';
 import {
   isLinkedFile,
@@ -96,9 +99,13 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData): void {
   });
 }
 
-function adviceFor({ context, deployment: { project } }: Admitted, data: OwnData): string {
-  const isUpload = isLastUploaded(context.queries.record(runRecords, project.name)?.value);
-  return ownDataAdvice(data, { service: project.services[data.serviceName], isUpload });
+function adviceFor(admitted: Admitted, data: OwnData): string {
+  const service = admitted.deployment.project.services[data.serviceName];
+  return ownDataAdvice(data, { service, isUpload: isUploaded(admitted) });
+}
+
+function isUploaded({ context, deployment }: Admitted): boolean {
+  return isLastUploaded(context.queries.record(runRecords, deployment.project.name)?.value);
 }
 
 /** Workers and migrations come last, so that a volume gets the files of the server. */
@@ -214,6 +221,27 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
         keptAdvice(one.keptAs),
     );
   }
+  for (const message of await strandedMigrations(admitted)) yield warning(message);
   for (const one of await ownDataOf(context, keepingTasks(admitted)))
     yield warning(`the next deployment starts without ${ownDataText(one)}; ${adviceFor(admitted, one)}`);
+}
+
+/** Warns of the databases that a migration has written in its own container, where the server can't see them. */
+async function strandedMigrations(admitted: Admitted): Promise<string[]> {
+  const { name: owner, services } = admitted.deployment.project;
+  const tasks = lastingTasks(admitted.context, owner).filter(({ serviceName }) => {
+    const server = services[settingsOwnerOf(services[serviceName]) ?? ''];
+    return server?.depends_on?.[serviceName]?.condition === 'service_completed_successfully';
+  });
+  return (await ownDataOf(admitted.context, tasks)).filter(isOwnDatabase).map((one) => {
+    // The server may lack the directory, and only a build creates it with the right owner.
+    const isBuilt =
+      one.form === 'directory' && services[one.serviceName]?.build?.dockerfile_inline !== undefined;
+    const command = optionCommand(
+      { owner, isUpload: isUploaded(admitted) },
+      `--volume ${shellWord(one.path)}`,
+    );
+    const fix = isBuilt ? `to share it: ${command}` : adviceFor(admitted, one);
+    return `the migration has written ${ownDataText(one)}, so the server lacks its tables; ${fix}`;
+  });
 }

@@ -1,8 +1,9 @@
 import { flag, named, object, oneOf, text, type ValueOf } from '../../base/shape.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { optionCommand } from '../app-options.ts';
-import { linkedSuffix, settingsOwnerOf } from '../generated-keys.ts';
+import { linkedSuffix, settingsOwnerOf, isDatabaseName } from '../generated-keys.ts';
 import type { Service } from '../project.ts';
+import { withoutLog } from './database-files.ts';
 
 export type OwnData = ValueOf<typeof ownDataShape>;
 export const ownDataShape = named(
@@ -28,6 +29,10 @@ export const ownDataLabels = { path: 'io.flotilla.written-at', run: 'io.flotilla
 
 /** How many kept volumes a path can have before new versions are refused. Each may be the only copy of its files. */
 export const savedCopiesMax = 10;
+
+export function isOwnDatabase({ example }: OwnData): boolean {
+  return isDatabaseName(withoutLog(example));
+}
 
 export function ownDataText({ path, example, containerName }: OwnData): string {
   return `${path}${example === path ? '' : ` (with ${example})`} in ${containerName}, outside of any volume`;
