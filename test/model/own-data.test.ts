@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isWithin } from '../../src/base/absolute-path.ts';
 import { ownDataPlaces } from '../../src/model/data/find-own-data.ts';
-import { serverFilesIn } from '../../src/model/data/database-server.ts';
+import { serverFilesIn, databasesInMemory } from '../../src/model/data/database-server.ts';
 import { publicDatabase } from '../../src/model/data/public-database.ts';
 import { fc } from '../property.ts';
 
@@ -93,4 +93,19 @@ test.for([
 test('the server of an application that is named after a database is no database', () => {
   const service = { image: 'node-postgres-server', build: {}, ports: [{ target: 1 }] };
   expect(publicDatabase('node-postgres', ['server', service])).toBeNull();
+});
+
+const pgdata = '/var/lib/postgresql/data';
+test.for([
+  [{ volumes: [{ source: 'memory', target: `${pgdata}/` }] }, ['db']],
+  [{ tmpfs: [`${pgdata}:size=1g`] }, ['db']],
+  [{ volumes: [{ source: 'disk', target: pgdata }], tmpfs: ['/tmp'] }, []],
+  [{ volumes: [{ source: 'accepted', target: pgdata }] }, []],
+  [{ image: 'redis', tmpfs: ['/data'] }, []],
+] as const)('with %j, the databases in memory are %j', ([keys, names]) => {
+  const memory = { driver_opts: { type: 'tmpfs' } };
+  const volumes = { memory, disk: {}, accepted: { ...memory, 'x-backup': false } };
+  expect(
+    databasesInMemory({ name: 'shop', services: { db: { image: 'postgres', ...keys } }, volumes }),
+  ).toEqual(names);
 });

@@ -34,7 +34,7 @@ import { projectOwnersOf } from './project-files.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
-import { surveyNodes } from './survey.ts';
+import { lacksData, surveyNodes } from './survey.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { saveContents } from './file-contents.ts';
 import {
@@ -117,6 +117,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     parts,
     projectOwners,
     ...(isPartial && { missing }),
+    ...((await lacksData(command.context, data.deployment.project)) && { lacksData: true }),
   };
   const sizeBytes = parts.reduce((sum, one) => sum + one.sizeBytes, 0);
   // With this, a restore can warn that the last backup is of other volumes than those before it.
@@ -134,7 +135,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     manifestTag,
     ...(isPartial ? [partialTag] : []),
   ]);
-  const text = `${snapshot.id} (${humanSize(sizeBytes)})`;
+  const text = `${snapshot.id} (${sizeBytes === 0 ? 'without data' : humanSize(sizeBytes)})`;
   const details = `as snapshot ${text}`;
   report({ kind: 'progress', id: `Application ${project}`, status: 'done', text: 'Backed up', details });
   await noteBackup(

@@ -3,13 +3,17 @@ import { isAppError } from '../../base/app-error.ts';
 import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Gap } from '../../model/backups/records.ts';
-import { ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
+import { databasesInMemory } from '../../model/data/database-server.ts';
+import { ownDataAdvice, ownDataText, isOwnDatabase } from '../../model/data/own-data.ts';
 import { isLogOfMountedFile, isScratchPath, logAdvice, ownFiles } from '../../model/data/own-files.ts';
+import { keepDataKey } from '../../model/generated-keys.ts';
 import { supports } from '../../model/node-version.ts';
+import type { Project } from '../../model/project.ts';
 import { pathExists } from '../../os/files.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import type { ApplicationData } from '../../cluster/decide/locations/application-data.ts';
+import { lastingTasks, ownDataOf } from '../own-data/find.ts';
 
 type Piece = ApplicationData['pieces'][number];
 
@@ -28,11 +32,7 @@ export async function surveyNodes(
   all: readonly Piece[],
 ): Promise<{ readonly gaps: Gap[]; readonly pieces: Piece[]; readonly absent: Piece[] }> {
   const { queries, node } = command.context;
-  const tasks = queries
-    .tasks(project)
-    .filter(
-      (one) => one.desired !== 'removed' && queries.get('service', one.serviceId)?.run === undefined,
-    );
+  const tasks = lastingTasks(command.context, project);
   const gaps: Gap[] = [];
   const absent: Piece[] = [];
   const pieces = all.filter((one) => one.isIdle !== true);
@@ -57,6 +57,15 @@ export async function surveyNodes(
     }
   }
   return { gaps, pieces, absent };
+}
+
+/** Whether an application has a database, or other data that Flotilla looks after, where no backup saves it. */
+export async function lacksData(context: Command['context'], project: Project): Promise<boolean> {
+  if (databasesInMemory(project).length > 0) return true;
+  const tasks = lastingTasks(context, project.name).filter(
+    (one) => project.services[one.serviceName]?.[keepDataKey] !== false,
+  );
+  return (await ownDataOf(context, tasks)).some((one) => one.isKept || isOwnDatabase(one));
 }
 
 /** The node's end of `surveyNodes`. */

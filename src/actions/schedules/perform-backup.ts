@@ -99,7 +99,7 @@ export async function performBackup(
     warn(
       isProved
         ? 'its restore was rehearsed'
-        : 'a copy of the application has started, but the backup has no data',
+        : 'a copy of the application has started, but the backup has no data, or lacks some',
     );
   }
   return [`saved as snapshot ${made}`, ...notes].join('; ');

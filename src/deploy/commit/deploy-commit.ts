@@ -3,6 +3,7 @@ import { isAppError, messageOf } from '../../base/app-error.ts';
 import { failureAdvice, unusedVariablesAdvice } from '../../init/failure-advice.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
+import { databasesInMemory } from '../../model/data/database-server.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { generatedName } from '../../model/generated-keys.ts';
 import type { CommitJob } from '../../model/git.ts';
@@ -138,6 +139,14 @@ async function* loadCheckout(
 async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, owner: string): Reporting {
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
   for (const text of summaryOf(deployment.project, files)) yield { kind: 'note', text };
+  for (const name of databasesInMemory(deployment.project))
+    yield {
+      kind: 'warning',
+      message:
+        `the database ${name} is on a tmpfs, so a restart empties it, and backups lack it; ` +
+        'give it a plain volume',
+      isForEnd: true,
+    };
   if (job.override !== undefined)
     yield {
       kind: 'note',

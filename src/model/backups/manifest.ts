@@ -83,6 +83,8 @@ export const manifest = object({
   dataNodes: optional(dataNodes),
   /** The data that could not be reached. Such a backup is partial. */
   missing: optional(listOf(text)),
+  /** The application had data outside its volumes, or a database in memory. */
+  lacksData: optional(flag),
 });
 
 /** What a backup has of the cluster's state. */
@@ -96,7 +98,7 @@ export function partText({ kind, name, owner }: Pick<Part, 'kind' | 'name' | 'ow
     : `Anonymous volume ${name} of ${owner?.serviceName}.${owner?.slot}`;
 }
 
-/** Whether a backup has any data. The restore of one without proves nothing. */
-export function hasSavedData({ parts }: Pick<Manifest, 'parts'>): boolean {
-  return parts.some((one) => one.sizeBytes > 0);
+/** Whether a backup has the application's data. The restore of another one proves nothing. */
+export function hasSavedData({ parts, lacksData }: Pick<Manifest, 'parts' | 'lacksData'>): boolean {
+  return lacksData !== true && parts.some((one) => one.sizeBytes > 0);
 }

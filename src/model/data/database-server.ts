@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import type { Service } from '../project.ts';
+import { isLeftOut } from '../backups/backup-key.ts';
+import type { Project, Service } from '../project.ts';
 import { databaseFamilyOf, isDatabaseMount, runsDatabase } from './database-files.ts';
 
 /** A server's program, where a command line or a script has a command. In `psql -U postgres`, it is an argument. */
@@ -38,4 +39,19 @@ export function serverFilesIn(
     source + (hasDir ? dir.slice(target.length) : ''),
     ...(line.match(fileOptions) ?? []),
   ].join(' ');
+}
+
+/** The services whose database is on a tmpfs. Redis is a cache there, and `x-backup: false` accepts the loss. */
+export function databasesInMemory({ name: projectName, services, volumes }: Project): string[] {
+  return Object.entries(services).flatMap(([name, service]) => {
+    const mounts = (service.volumes ?? []).filter((one) => {
+      const volume = volumes?.[one.source ?? ''];
+      return [one.type, volume?.driver_opts?.['type']].includes('tmpfs') && !isLeftOut(volume ?? one);
+    });
+    const hasData = [...mounts.map((one) => one.target ?? ''), ...(service.tmpfs ?? [])].some(
+      (one) =>
+        serverFilesIn(service, { source: '', target: one.replace(/:.*/, '') }, projectName) !== null,
+    );
+    return hasData && databaseFamilyOf(service.image ?? '') !== 'redis' ? name : [];
+  });
 }
