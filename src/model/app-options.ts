@@ -175,6 +175,11 @@ export function appOptionsProblem(given: AppOptions): string | null {
   return null;
 }
 
+/** Whether the values of `--file` ask for a generated compose file, in place of those of the repository. */
+export function isNoFile(files: readonly string[] = []): boolean {
+  return files.length === 1 && files[0] === 'none';
+}
+
 /** The command that gives an application these flags and deploys it, for the hints of a run. */
 export function optionCommand(
   { owner, isUpload }: { readonly owner: string; readonly isUpload?: boolean | undefined },

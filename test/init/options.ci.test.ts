@@ -17,7 +17,7 @@ import { fc } from '../property.ts';
 /** Chooses and loads the files as a run does. `former`: the generated file that the application runs from. */
 async function run(
   files: Record<string, string | object>,
-  { former = '', override = '', variables = {}, ...options } = {},
+  { former = '', override = '', variables = {}, file = [], ...options } = {},
 ) {
   const cwd = mkdtempSync(join(tmpdir(), 'run-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
@@ -39,7 +39,7 @@ async function run(
     },
   };
   const steps = withComposeFile(
-    { cwd, env: {}, projectName: 'shop', variables, override },
+    { cwd, env: {}, projectName: 'shop', variables, override, file },
     { owner: 'shop', options, client },
   );
   let [step, warnings] = [await steps.next(), ''];
@@ -293,3 +293,20 @@ test("a job gets web's stored variables and its database", async () => {
     DATABASE_URL: expect.stringContaining('@db:'),
   });
 });
+
+test.for([
+  ['command: nodemon a', {}],
+  ['init: true', { dir: '.' }],
+] as const)(
+  'a compose file with %s and %j suggests --file none, which leaves it out',
+  async ([key, options]) => {
+    const files = { ...server, 'compose.yaml': `services: {dev: {build: ., ${key}}}` };
+    const own = await run(files, options);
+    expect([Object.keys(own.services), own.warnings]).toEqual([
+      ['dev'],
+      expect.stringContaining('shop --file none'),
+    ]);
+    const generated = await run(files, { ...options, file: ['none'] });
+    expect([Object.keys(generated.services), generated.warnings]).toEqual([['web'], '']);
+  },
+);

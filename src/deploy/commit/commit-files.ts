@@ -5,7 +5,7 @@ import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
-import { type AppOptions, appOptionRows, optionCommand } from '../../model/app-options.ts';
+import { type AppOptions, appOptionRows, optionCommand, isNoFile } from '../../model/app-options.ts';
 import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
@@ -33,7 +33,9 @@ export async function* withComposeFile(source: ProjectSource, asking: Asking): R
   const { owner, client, options } = asking;
   const given = { ...options, owner, suggest: (flags: string): string => optionCommand(asking, flags) };
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
-  const chosen = yield* isNamed ? withOwnFile(source, given) : findFiles(source, asking, given);
+  const chosen = yield* isNamed && !isNoFile(source.file)
+    ? withOwnFile(source, given)
+    : findFiles(source, asking, given);
   return yield* withSettledOptions(chosen.source, { ...given, client, workDir: chosen.workDir });
 }
 
@@ -49,17 +51,28 @@ async function* findFiles(
   });
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
   const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
+  const generating = withGeneratedFile(
+    source,
+    asking.parentFile ?? generatedFileOf(revision?.source),
+    given,
+  );
+  if (isNoFile(source.file)) {
+    if (running !== null && running !== generatedName)
+      yield {
+        kind: 'warning',
+        message:
+          `a generated file replaces ${running}, without the data of its volumes, which stay on the server; ` +
+          `to return to it: ${given.suggest(`--file ${shellWord(running)}`)}`,
+        isForEnd: true,
+      };
+    return yield* generating;
+  }
   const atTop =
     dir === '.' ? findProject(source, source).input.files.map((one) => relative(source.cwd, one)) : [];
   const found =
     atTop.length > 0
       ? atTop
       : composeFilesIn(folderBelow(top, dir)).map((one) => (dir === '.' ? one : `${dir}/${one}`));
-  const generating = withGeneratedFile(
-    source,
-    asking.parentFile ?? generatedFileOf(revision?.source),
-    given,
-  );
   if (
     yield* areLeftOut(
       top,

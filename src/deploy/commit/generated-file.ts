@@ -5,7 +5,7 @@ import { isRecord, textIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { type Folder, folderBelow, type GenerateOptions } from '../../init/recipe.ts';
-import { appOptionRows, wantedDatabases } from '../../model/app-options.ts';
+import { appOptionRows, wantedDatabases, isNoFile } from '../../model/app-options.ts';
 import { generatedName, isLinkedFile, keepDataKey } from '../../model/generated-keys.ts';
 import { databaseNames } from '../../model/revisions/override.ts';
 import { parseDotenv } from '../../spec/dotenv/parse.ts';
@@ -48,7 +48,7 @@ export async function* withGeneratedFile(
         })
       : asBefore(top, former, options);
   const lines = [
-    `The commit has no compose file. Found ${title}`,
+    `${isNoFile(source.file) ? '' : 'The commit has no compose file. '}Found ${title}`,
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     compose.trimEnd().replace(/^(?=.)/gm, '    '),

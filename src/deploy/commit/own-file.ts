@@ -28,18 +28,22 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
     texts.length > 1
       ? []
       : built.flatMap((one) => ('profiles' in one ? [] : [one['command']].flat().join(' ')));
+  const toGenerate = `to generate a compose file instead: ${options.suggest('--file none')}`;
+  const applied = ['volumes', 'databases', ...(options.dir === '.' ? [] : ['dir'])];
   const warnings = [
     ...appOptionRows
-      .filter(({ key }) => options[key] !== undefined && !['dir', 'volumes', 'databases'].includes(key))
+      .filter(({ key }) => options[key] !== undefined && !applied.includes(key))
       .map(
         ({ flag }) =>
-          `${flag} has no effect, because the project has a compose file; to remove it: ${options.suggest(`${flag} ''`)}`,
+          `${flag} has no effect, because the project has a compose file; ` +
+          `to remove it: ${options.suggest(`${flag} ''`)}; ${toGenerate}`,
       ),
     ...commands
       .filter(isForDevelopment)
       .map(
         (line) =>
-          `the compose file seems to start a server for development (${line}); move that command into compose.override.yaml`,
+          `the compose file seems to start a server for development (${line}); ` +
+          `move that command into compose.override.yaml; or ${toGenerate}`,
       ),
     ...(built.length === 0 ? [] : keysInSources(top, {}, { variables })),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null

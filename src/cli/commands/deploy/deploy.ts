@@ -1,6 +1,7 @@
 import { relative, resolve } from 'node:path';
 import { AppError } from '../../../base/app-error.ts';
 import { readCheckout } from '../../../deploy/upload/read-checkout.ts';
+import { isNoFile } from '../../../model/app-options.ts';
 import { pathExistsSync } from '../../../os/sync-files.ts';
 import { appOptionsOf, declareAppOptions } from '../../app-options.ts';
 import {
@@ -28,7 +29,7 @@ export const deployCommand: Definition = defineCommand('deploy', deploy, (comman
       .description(
         'Send this directory to the server, which builds and deploys it. The server remembers the options.',
       )
-      .option('-f, --file <path>', "Compose files; '': the usual ones", collectText)
+      .option('-f, --file <path>', "Compose files; '': the usual ones; none: generate one", collectText)
       .option('--profile <name>', "Profiles to enable; '': none", collectText)
       .option('--env-file <file>', "First store this file's variables, as `env set` does", collectText)
       .option(...trialFlag)
@@ -45,9 +46,12 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     trialMs: trialMsOf(options),
     profiles: listed('profile'),
   };
-  const checkout = await checkoutOf(context, options, listed('file'));
+  const named = listed('file');
+  const checkout = await checkoutOf(context, options, isNoFile(named) ? [] : named);
   const { name: project, directory } = checkout;
-  const files = listed('file')?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
+  const files = isNoFile(named)
+    ? named
+    : named?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
   const [upload, logins] = await Promise.all([
     readCheckout(directory, context.env),
     allLogins(context.env),

@@ -20,7 +20,11 @@ export function declareSettings(command: Command): Command {
   return declareAppOptions(command)
     .option('-b, --branch <name>', "The branch to deploy; by default, the repository's default branch")
     .option('--tags <pattern>', "Deploy the highest tag that matches, such as 'v*', instead of a branch")
-    .option('-f, --file <path>', 'Compose files, relative to the root of the repository', collectText)
+    .option(
+      '-f, --file <path>',
+      'Compose files, from the repository root; none: generate one',
+      collectText,
+    )
     .option('--profile <name>', 'Profiles to enable', collectText)
     .option('--test <service>', 'A service that has to exit with 0 before anything is deployed')
     .option('--test-egress', 'Let the test reach the internet and other hosts')
