@@ -322,9 +322,12 @@ export class TaskDriver {
     const container = this.#container();
     if (container === null || !this.#restartByPolicy(container)) return;
     const { oomKilled, finishedMs } = container;
-    const exitCode = exitCodeOf(container, this.#memory());
+    const { wasUnhealthy = false } = this.#memory();
+    const exitCode = exitCodeOf(container, { wasUnhealthy });
     if (exitCode !== 0 && finishedMs !== null)
-      this.#remember({ lastFailure: { exitCode, oomKilled, finishedMs } });
+      this.#remember({
+        lastFailure: { exitCode, oomKilled, finishedMs, ...(wasUnhealthy && { wasUnhealthy }) },
+      });
   }
 
   /** true: the container will be started again after the policy's delay. false: the policy has given up. */

@@ -163,6 +163,7 @@ export const taskDesiredShape: Shape<TaskDesired> = oneOf(
 export const failedRunShape: Shape<FailedRun> = struct<FailedRun>({
   exitCode: nullable(integer),
   oomKilled: flag,
+  wasUnhealthy: optional(flag),
   finishedMs: time,
 });
 
@@ -279,7 +280,9 @@ const task: Shape<TaskObject> = struct<TaskObject>({
   overrides: optional(containerUpdateShape),
   failuresMs: optional(listOf(number)),
   earlierFailuresMs: optional(listOf(number)),
-  lastFailure: optional(struct({ exitCode: nullable(integer), oomKilled: flag })),
+  lastFailure: optional(
+    struct({ exitCode: nullable(integer), oomKilled: flag, wasUnhealthy: optional(flag) }),
+  ),
   misplacedBecause: optional(text),
   rebalanceUntilMs: optional(number),
   hasBackup: optional(flag),

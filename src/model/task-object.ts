@@ -91,7 +91,9 @@ export type TaskStatus = {
   readonly lastFailure?: FailedRun;
 };
 
-export type FailedRun = Pick<TaskStatus, 'exitCode' | 'oomKilled'> & { readonly finishedMs: number };
+/** How a run has ended. `wasUnhealthy`: its restart policy has stopped it for that reason. */
+export type RunEnd = Pick<TaskStatus, 'exitCode' | 'oomKilled'> & { readonly wasUnhealthy?: boolean };
+export type FailedRun = RunEnd & { readonly finishedMs: number };
 
 /**
  * `isOverdue`: for longer than `listenMsMax`, or by an evident mistake.
@@ -225,7 +227,7 @@ export type TaskObject = ObjectBase<'task'> & {
   /** The same for the containers of its version that had its slot before, on whichever node. */
   readonly earlierFailuresMs?: readonly number[];
   /** How the last of these runs has ended. The status forgets that when the container starts again. */
-  readonly lastFailure?: Pick<TaskStatus, 'exitCode' | 'oomKilled'>;
+  readonly lastFailure?: RunEnd;
   /**
    * Why its replacement runs on another node: it keeps failing on this one, or can't start there.
    * NOTE: read this and the other fields about moves through task-move.ts.

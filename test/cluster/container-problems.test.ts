@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { failuresAfter } from '../../src/cluster/decide/failures.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
 import { withoutWhy } from '../../src/model/released-texts.ts';
 import { deployed, hour, kinds, problemsOf, withTask } from './problems-rig.ts';
@@ -78,4 +79,13 @@ describe('containers', () => {
       fix: expect.stringContaining('`flotilla why shop_web`'),
     });
   });
+});
+
+test.for([
+  [true, 'shop-web-1 keeps being restarted, because its health check fails'],
+  [false, 'shop-web-1 keeps exiting (143)'],
+] as const)('the restart of a container that was unhealthy (%s) says: %s', ([wasUnhealthy, cause]) => {
+  const status = { state: 'restarting', exitCode: 143, finishedMs: 1 };
+  const fields = failuresAfter({}, { ...status, lastFailure: { ...status, wasUnhealthy } });
+  expect(problemsOf(withTask(deployed(), status, fields))).toMatchObject([{ cause }]);
 });

@@ -24,7 +24,11 @@ export function failuresAfter(
   const recent = failuresMs.filter((ms) => ms > finishedMs - recentMs);
   return {
     failuresMs: [...recent, finishedMs].slice(-failuresMany),
-    lastFailure: { exitCode, oomKilled },
+    lastFailure: {
+      exitCode,
+      oomKilled,
+      ...(status.lastFailure?.wasUnhealthy === true && { wasUnhealthy: true }),
+    },
   };
 }
 

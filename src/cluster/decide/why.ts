@@ -169,10 +169,9 @@ function runningText({ project, service, task, since }: Context): string {
       : `; it gets no requests${status.closedPort.isAdded === true ? ' for a changed route' : ''}, ` +
         `because it does not accept connections from other hosts on port ${status.closedPort.port}`;
   const last = task.lastFailure === undefined ? '' : ` ${exitText(task.lastFailure)}`;
+  const end = task.lastFailure?.wasUnhealthy === true ? 'become unhealthy' : `exited${last}`;
   const restarts =
-    status.restarts === 0
-      ? ''
-      : `; it was restarted ${times(status.restarts)} after it had exited${last}`;
+    status.restarts === 0 ? '' : `; it was restarted ${times(status.restarts)} after it had ${end}`;
   const killed =
     status.oomKilledMs === undefined
       ? ''

@@ -199,7 +199,10 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
     return {
       kind: 'crash-loop',
       title: 'Crashing',
-      cause: `${name} keeps exiting${last === undefined ? '' : ` ${exitText(last)}`}`,
+      cause:
+        task.lastFailure?.wasUnhealthy === true
+          ? `${name} keeps being restarted, because its health check fails`
+          : `${name} keeps exiting${last === undefined ? '' : ` ${exitText(last)}`}`,
       sinceMs: crashesOf(task)[0] ?? finishedMs ?? updatedMs,
       isOfMemory: last?.oomKilled === true,
     };
