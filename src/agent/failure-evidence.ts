@@ -7,6 +7,9 @@ import { awaitedRestartsMax } from '../cluster/restart.ts';
 
 /** Node.js prints the reason of a missing module 18 lines before the end. */
 export const evidenceLinesMax = 20;
+/** More lines are read than shown, because the stack frames of libraries are left out. */
+export const readLinesMax = 100;
+const libraryFrame = /^\s+at .*(?:\/node_modules\/|\bnode:).*[^{]$/;
 const lineLengthMax = 300;
 /** An update replaces a few containers at a time, but those of a new service may all fail at once. */
 const slotsMax = 10;
@@ -88,7 +91,7 @@ export async function failureEvidence(
   const probe = containers.get(containerId)?.healthLog.findLast((one) => one.exitCode !== 0);
   const log: string[] = [];
   try {
-    const options = { follow: false, tailLines: evidenceLinesMax, sinceMs: null, untilMs: null };
+    const options = { follow: false, tailLines: readLinesMax, sinceMs: null, untilMs: null };
     for await (const { text } of containers.logs(containerId, options)) log.push(shownLine(text));
   } catch {
     // The container has been removed.
@@ -118,5 +121,6 @@ export function shownLine(text: string): string {
 /** In: lines from `shownLine`, and the output of the last failed health check. */
 export function evidenceOf(log: readonly string[], probeOutput: string): TaskEvidence {
   const health = shownText(probeOutput).slice(-lineLengthMax);
-  return { log: log.slice(-evidenceLinesMax), health: health === '' ? null : health };
+  const shown = log.length > evidenceLinesMax ? log.filter((one) => !libraryFrame.test(one)) : log;
+  return { log: shown.slice(-evidenceLinesMax), health: health === '' ? null : health };
 }

@@ -14,3 +14,13 @@ test.for([
   };
   expect((await failureEvidence(containers, 'web')).health).toMatch(text);
 });
+
+test("the stack frames of libraries don't push the error out of the last lines", async () => {
+  const own = ['Error: no such table', '    at list (/app/notes.js:3:1)'];
+  const lines = [
+    ...own,
+    ...Array.from({ length: 30 }, () => '    at next (/app/node_modules/a/b.js:1:1)'),
+  ];
+  const logs = (_, { tailLines }) => lines.slice(-tailLines).map((text) => ({ text }));
+  expect((await failureEvidence({ get: () => null, logs }, 'web')).log).toEqual(own);
+});

@@ -1,4 +1,4 @@
-import { evidenceLinesMax, evidenceOf, shownLine } from '../../agent/failure-evidence.ts';
+import { evidenceOf, readLinesMax, shownLine } from '../../agent/failure-evidence.ts';
 import type { ServiceExplanation } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isJobRun } from '../../model/services/service-kinds.ts';
@@ -115,7 +115,7 @@ export async function readEvidence(
   const log: string[] = [];
   const lines = readOutput(parts, task, {
     follow: false,
-    tailLines: evidenceLinesMax,
+    tailLines: readLinesMax,
     sinceMs: null,
     untilMs: null,
     cursor: { position: null },
