@@ -8,6 +8,9 @@ import type { GenerateOptions } from './recipe.ts';
 const missingTable = /no such table|relation "[^"]+" does not exist|Table '[^']+' doesn't exist/;
 /** The words of Node.js and Python. A missing file is as likely to be code, so only a missing permission counts. */
 const deniedPath = /permission denied(?:, (?:mkdir|open)|:) '([^']+)'/i;
+/** The words of PostgreSQL's and MySQL's clients. */
+const refusedTls =
+  /server does not support (?:SSL|secure)|rejected SSL upgrade|self[- ]signed certificate/i;
 
 /** The options that may correct a generated application. `failure` quotes its output. */
 export function failureAdvice(failure: string, suggest: GenerateOptions['suggest']): string[] {
@@ -17,13 +20,21 @@ export function failureAdvice(failure: string, suggest: GenerateOptions['suggest
       'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
         `${suggest('--migrate-command COMMAND')}; a SQLite file also needs --volume`,
     );
+  if (refusedTls.test(failure))
+    advice.push(
+      'the application demands TLS, or a certificate that its server lacks. An added database is only on the ' +
+        "application's own network, so turn `ssl` off in the settings of that connection",
+    );
   const dir = deniedPath.exec(failure)?.[1]?.replace(/(?:^|\/)[^/]+\.\w+$/, '');
   if (dir && !/^\/(?:etc|usr|var|app)$/.test(dir) && appOptionsProblem({ volumes: [dir] }) === null)
     advice.push(
       `the server may not write to ${dir}. If that is for its data: ${suggest(`--volume ${shellWord(dir)}`)}`,
     );
   if (advice.length > 0) return advice;
-  return [`if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`];
+  return [
+    `if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`,
+    `if the server needs other arguments, such as the host 0.0.0.0: ${suggest('--start-command COMMAND')}`,
+  ];
 }
 
 /** Names the stored variables whose name and value appear nowhere in a project. */

@@ -1,15 +1,17 @@
 import { expect, test } from 'vitest';
 import { failureAdvice, unusedVariablesAdvice } from '../../src/init/failure-advice.ts';
 
+const general = ['--port PORT', '--start-command COMMAND'];
+
 test.for([
-  ['nothing answers on port 3000; the container listens on 8000, 9229', ['--port PORT']],
+  ['nothing answers on port 3000; the container listens on 8000, 9229', general],
   ['sqlite3.OperationalError: no such table: user', ['--migrate-command COMMAND']],
   ['error: relation "orders" does not exist', ['--migrate-command COMMAND']],
   ["EACCES: permission denied, mkdir '/etc/todos'", ['--volume /etc/todos']],
   ["[Errno 13] Permission denied: '/srv/notes/all.json'", ['--volume /srv/notes']],
-  ["EACCES: permission denied, open '/etc/app.conf'", ['--port PORT']],
-  ["EACCES: permission denied, open '/a.db'", ['--port PORT']],
-  ["ENOENT: no such file or directory, open '/app/dist/index.html'", ['--port PORT']],
+  ["EACCES: permission denied, open '/etc/app.conf'", general],
+  ["EACCES: permission denied, open '/a.db'", general],
+  ["ENOENT: no such file or directory, open '/app/dist/index.html'", general],
 ] as const)('%s suggests %j', ([failure, flags]) => {
   const advice = failureAdvice(failure, (one) => `<${one}>`);
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
@@ -21,4 +23,10 @@ test('a stored variable that reaches no service is named, without its value', ()
   expect(unusedVariablesAdvice(project, used)).toEqual([]);
   const [advice] = unusedVariablesAdvice(project, { ...used, SECRET_KEY: { value: 'horse' } });
   expect(advice).toMatch(/^no service gets these stored variables: SECRET_KEY\. (?!.*horse)/);
+});
+
+test('a refused TLS connection is not blamed on the port', () => {
+  expect(failureAdvice('Error: The server does not support SSL connections', String)).toEqual([
+    expect.stringContaining('turn `ssl` off'),
+  ]);
 });

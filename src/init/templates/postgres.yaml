@@ -2,6 +2,14 @@ services:
   db:
     image: postgres:17
     restart: unless-stopped
+    # Many applications demand TLS, so the server offers it with a self-signed certificate.
+    command:
+      - sh
+      - -c
+      - |
+        openssl req -x509 -nodes -days 3650 -subj /CN=db -keyout /run/db.key -out /run/db.crt 2>/dev/null &&
+          chown postgres /run/db.key && set -- --ssl=on --ssl_key_file=/run/db.key --ssl_cert_file=/run/db.crt
+        exec docker-entrypoint.sh postgres "$$@"
     environment:
       POSTGRES_USER: app
       POSTGRES_DB: app
