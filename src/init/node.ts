@@ -172,6 +172,7 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
       version,
       tool: needsTools ? packages.tool : '',
       libraries: installLine(has('prisma') ? ['openssl'] : []),
+      listen: options.isFormer === true ? '' : fill('node-listen.dockerfile', { port: String(port) }),
       path: searchPathOf(project),
       workDir,
       volumes: `${readsDotenv ? 'RUN touch .env\n' : ''}${volumeSteps(options, workDir)}`,

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildVariablesOf } from '../../src/deploy/build/build-variables.ts';
 import { withComposeFile } from '../../src/deploy/commit/commit-files.ts';
@@ -170,6 +171,7 @@ describe('an application that 0.5.0 has generated', () => {
       undefined,
       undefined,
     ]);
+    expect(services.web.build.dockerfile_inline).not.toContain('NODE_OPTIONS');
     expect(warnings).toContain("the Procfile's mailer does not run");
     expect((await run({ ...server, Procfile }, { former, dir: '.' })).services).toHaveProperty('mailer');
   });
@@ -310,3 +312,14 @@ test.for([
     expect([Object.keys(generated.services), generated.warnings]).toEqual([['web'], '']);
   },
 );
+
+test('a Node.js server opens its own port on all addresses, and no other port', async () => {
+  const { dockerfile_inline: text } = (await run(server)).services.web.build;
+  const prototype = { listen: (...args) => args };
+  runInNewContext(/<<'END'.*\n([^]*)\nEND/.exec(text)[1], {
+    require: () => ({ Server: { prototype } }),
+  });
+  expect(prototype.listen('3000', '127.0.0.1', String)).toEqual(['3000', String]);
+  expect(prototype.listen({ port: 3000, host: 'localhost' })).toEqual([{ port: 3000 }]);
+  expect(prototype.listen(9229, 'localhost')).toEqual([9229, 'localhost']);
+});
