@@ -2,8 +2,14 @@ import { wantedDatabases } from '../model/app-options.ts';
 import { isLinkedFile, keepDataKey, linkedSuffix, volumeKeyOf } from '../model/generated-keys.ts';
 import { withAdditions } from '../spec/print/add-to-file.ts';
 import { commandOf } from './command.ts';
-import { databaseFiles } from './databases.ts';
-import { type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import { databaseFiles, urlParts } from './databases.ts';
+import {
+  type Recipe,
+  type RecipeOptions,
+  unknownProject,
+  folderBelow,
+  variablesReadIn,
+} from './recipe.ts';
 import { volumePath } from './steps.ts';
 import { fill, keyOf, listOf } from './template.ts';
 
@@ -54,10 +60,7 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
   });
   const clients = ['web', ...processes.keys()];
   const databases = wantedDatabases(options);
-  const hasLibpq =
-    !isFormer &&
-    !options.variables?.includes('PGHOST') &&
-    databases.some(({ kind, variable }) => kind === 'postgres' && variable === undefined);
+  const variables = isFormer ? '' : databaseVariables(options);
   const compose = withAdditions(base, [
     ...(check === null
       ? []
@@ -69,13 +72,25 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
         ]),
     ...(isFormer ? [] : [fill('care.yaml')]),
     ...(options.isOneFile === true ? [] : databases).flatMap((one) => databaseFiles(one, clients)),
-    ...(hasLibpq ? clients.map((one) => fill('libpq.yaml', { service: keyOf(one) })) : []),
+    ...(variables === '' ? [] : clients).map((one) =>
+      fill('variables.yaml', { service: keyOf(one), variables }),
+    ),
   ]);
   if (compose !== null) return compose;
   throw unknownProject(
     '--with names a variable that has another purpose already',
     'choose another name',
   );
+}
+
+/** The lines that give a service the parts of its databases' URLs. */
+function databaseVariables(options: RecipeOptions): string {
+  const { top, dir, variables: given = [] } = options;
+  const read = variablesReadIn(folderBelow(top, dir)).map((one) => one.name);
+  const parts = wantedDatabases(options).flatMap(({ kind, variable }) =>
+    variable === undefined ? urlParts(kind, { read, given }) : [],
+  );
+  return lines(...[...new Map(parts)].map(([name, value]) => `${name}: ${value}`));
 }
 
 function buildKey(

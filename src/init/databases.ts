@@ -17,3 +17,36 @@ const urls: Readonly<Record<DatabaseKind, string>> = {
   mariadb: 'mysql://app:${DB_PASSWORD:?}@db:3306/app',
   redis: 'redis://default:${REDIS_PASSWORD:?}@redis:6379',
 };
+
+const prefixes: Readonly<Record<DatabaseKind, RegExp>> = {
+  postgres: /^(?:DB|DATABASE|POSTGRES(?:QL)?|PG)_?/,
+  mariadb: /^(?:DB|DATABASE|MYSQL|MARIADB)_?/,
+  redis: /^REDIS_?/,
+};
+
+/**
+ * The values for variables that name the parts of a database's URL, such as DB_HOST. `read`: the variables of the
+ * sources. `given`: those that have a value. A given host may be another server, which must not get the password.
+ */
+export function urlParts(
+  kind: DatabaseKind,
+  { read, given }: { readonly read: readonly string[]; readonly given: readonly string[] },
+): [name: string, value: string][] {
+  const [, user, password, host, port, name] =
+    /\/\/(\w+):(.*)@(\w+):(\d+)\/?(\w+)?/.exec(urls[kind]) ?? [];
+  const parts = [
+    [/^(?:HOST|HOSTNAME|SERVER)$/, host],
+    [/^PORT$/, port],
+    [/^USER(?:_?NAME)?$/, user],
+    [/^(?:PASS|PASSWORD|PWD)$/, password?.replace('?', '-')],
+    [/^(?:NAME|DB|DATABASE)$/, name],
+  ] as const;
+  const valueOf = (variable: string): string | undefined =>
+    parts.find(([part]) => part.test(variable.split(prefixes[kind])[1] ?? ''))?.[1];
+  if (given.some((one) => valueOf(one) === host)) return [];
+  // PostgreSQL's clients read these by themselves.
+  return [...new Set(['PGHOST', 'PGUSER', 'PGDATABASE', 'PGPASSWORD', ...read])].flatMap((one) => {
+    const value = valueOf(one);
+    return value === undefined || given.includes(one) ? [] : [[one, value]];
+  });
+}

@@ -52,6 +52,8 @@ export type GenerateOptions = AppOptions & {
   readonly variables?: readonly string[];
   /** The paths at which the override file mounts something. */
   readonly mounted?: readonly string[];
+  /** The application on the server. */
+  readonly owner?: string;
   /** The command that gives these flags. */
   readonly suggest: (flags: string) => string;
 };
@@ -96,6 +98,31 @@ export function sourcesIn(folder: Folder): { readonly path: string; readonly tex
       path,
       text: (folder.text(path) ?? '').replace(/^[ \t]*(?:#|\/\/|\* ).*|^.{400,}/gm, ''),
     }));
+}
+
+const variableUse = new RegExp(
+  String.raw`(?:\bprocess\.env(?:\.|\[['"])|\b(?:environ(?:\[|\.get\()|(?:getenv|env|config)\()\s*['"])` +
+    String.raw`([A-Z][A-Z\d_]+)\b['"]?[\])]?(?=(\s*(?:\|\||\?|&&|[=!]=|or\b)|(?<=['"]),)?)`,
+  'g',
+);
+
+/** The variables that the sources read. `isNeeded`: that use has no default, and is no condition. */
+export function variablesReadIn(
+  folder: Folder,
+): { readonly name: string; readonly isNeeded: boolean }[] {
+  return sourcesIn(folder).flatMap(({ text }) => [
+    ...[...text.matchAll(variableUse)].map(({ 1: name = '', 2: fallback, index }) => ({
+      name,
+      isNeeded:
+        fallback === undefined && !/\bif \(?(?:os\.)?$/.test(text.slice(Math.max(0, index - 8), index)),
+    })),
+    ...[...text.matchAll(/\{([^{}]*)\} *= *process\.env\b/g)].flatMap(([, names = '']) =>
+      [...names.matchAll(/\b([A-Z][A-Z\d_]+)\b( *=)?/g)].map(([, name = '', fallback]) => ({
+        name,
+        isNeeded: fallback === undefined,
+      })),
+    ),
+  ]);
 }
 
 export function unknownProject(message: string, hint: string): AppError {

@@ -323,3 +323,36 @@ test('a Node.js server opens its own port on all addresses, and no other port', 
   expect(prototype.listen({ port: 3000, host: 'localhost' })).toEqual([{ port: 3000 }]);
   expect(prototype.listen(9229, 'localhost')).toEqual([9229, 'localhost']);
 });
+
+test("the parts of an added database's URL reach the variables that the sources read", async () => {
+  const files = {
+    ...server,
+    'a.js':
+      "const { DB_HOST, DB_PASS } = process.env; f(process.env.MYSQL_PORT, process.env['DB_NAME'])",
+  };
+  const {
+    services: { web, db },
+    warnings,
+  } = await run(files, { databases: ['mariadb'] });
+  expect(web.environment).toMatchObject({
+    DB_HOST: 'db',
+    DB_PASS: db.environment.MARIADB_PASSWORD,
+    MYSQL_PORT: '3306',
+    DB_NAME: 'app',
+  });
+  expect([web.environment.PGHOST, warnings]).toEqual([undefined, '']);
+  const other = await run(files, { databases: ['mariadb'], variables: { DB_HOST: { value: 'far' } } });
+  expect([other.services.web.environment.DB_HOST, other.services.web.environment.DB_PASS]).toEqual([
+    'far',
+    undefined,
+  ]);
+});
+
+test('without an example, the variables that the sources read without a default are named', async () => {
+  const { warnings } = await run({
+    ...server,
+    'a.js': 'f(process.env.JWT_KEY, process.env.PORT, process.env.TTL || 1); if (process.env.CI) g()',
+    'b.py': "f(os.environ['MAIL'], os.getenv('MODE', 'a'), os.environ.get('SIZE') or 1)",
+  });
+  expect(warnings).toContain('without a value here: JWT_KEY, MAIL. ');
+});

@@ -4,7 +4,7 @@ import { isSecretName } from '../../base/hide-secrets.ts';
 import { isRecord, textIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
-import { type Folder, folderBelow, type GenerateOptions } from '../../init/recipe.ts';
+import { type Folder, folderBelow, type GenerateOptions, variablesReadIn } from '../../init/recipe.ts';
 import { appOptionRows, wantedDatabases, isNoFile } from '../../model/app-options.ts';
 import { generatedName, isLinkedFile, keepDataKey } from '../../model/generated-keys.ts';
 import { databaseNames } from '../../model/revisions/override.ts';
@@ -143,7 +143,10 @@ export function variablesIn(compose: string): string[] {
   );
 }
 
-/** Names what a committed .env gives production, and what its example asks for. `known`: variables with other values. */
+/**
+ * Names what a committed .env gives production, and what its example asks for, or else the sources.
+ * `known`: variables with other values.
+ */
 export function dotenvWarnings(
   top: Folder,
   known: readonly string[],
@@ -167,16 +170,18 @@ export function dotenvWarnings(
     .find((one) =>
       /^\.?env[.-](?:example|sample|template|dist)$|^\.?(?:example|sample)\.env$/.test(one),
     );
-  const unset =
+  const given = ['NODE_ENV', 'HOST', 'PORT', 'HOME', 'PATH', ...known, ...namesIn(folder.text('.env'))];
+  const wanted =
     example === undefined
-      ? []
-      : namesIn(folder.text(example)).filter(
-          (one) => !['NODE_ENV', 'HOST', 'PORT', ...namesIn(folder.text('.env'))].includes(one),
-        );
+      ? variablesReadIn(folder).flatMap((one) => (one.isNeeded ? one.name : []))
+      : namesIn(folder.text(example));
+  const unset = [...new Set(wanted)].filter((one) => !given.includes(one));
   return [
     ...committed,
     ...(unset.length === 0
       ? []
-      : [`${example} names variables without a value here: ${unset.join(', ')}. To set one: ${set}`]),
+      : [
+          `${example ?? 'the code'} names variables without a value here: ${unset.join(', ')}. To set one: ${set}`,
+        ]),
   ];
 }
