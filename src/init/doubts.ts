@@ -1,9 +1,15 @@
 import { isRecord, parseJson, textMapIn } from '../base/record.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { wantedDatabases } from '../model/app-options.ts';
 import { isForDevelopment } from './command.ts';
 import { missingDataDirs } from './data-paths.ts';
+import {
+  localDatabases,
+  missingDatabases,
+  unloadedSchema,
+  volatileDatabases,
+} from './database-doubts.ts';
 import { isWorkspaceTop } from './node-packages.ts';
+import { withCalledScripts } from './node-project.ts';
 import {
   type Folder,
   folderBelow,
@@ -30,7 +36,10 @@ export function doubtsOf(
     hasMigration ||
     options.migrateCommand !== undefined ||
     /migrat|upgrade|db[ :]push/.test(recipe.start);
-  const found = isMigrated ? null : migrationsIn(folder);
+  const migrations = isMigrated ? null : migrationsIn(folder);
+  const schemas =
+    isMigrated || migrations?.sign.endsWith('.sql') === false ? [] : unloadedSchema(folder, options);
+  const found = schemas.length > 0 ? null : migrations;
   return [
     ...unbuilt,
     ...(isForDevelopment(options.startCommand ?? '')
@@ -42,9 +51,11 @@ export function doubtsOf(
           `the project has migrations (${found.sign}), but nothing is known to run them. To run them before each update: ` +
             `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; if the server runs them itself, give "none"`,
         ]),
-    ...(isMigrated || found !== null ? [] : setupScripts(folder, options)),
+    ...(isMigrated || found !== null || schemas.length > 0 ? schemas : setupScripts(folder, options)),
     ...missingDatabases(folder, options),
     ...localDatabases(folder),
+    ...volatileDatabases(folder, options),
+    ...(recipe.dockerfile === null ? [] : ungeneratedClient(folder, recipe, options)),
     ...(recipe.dockerfile === null ? [] : missingDataDirs(folder, recipe.workDir, options)),
     ...keysInSources(folder, recipe, options),
   ];
@@ -101,52 +112,28 @@ function setupScripts(folder: Folder, { suggest }: RecipeOptions): string[] {
   ];
 }
 
+/** Warns of a Prisma client that nothing generates. Up to version 6, installing it did that. */
+function ungeneratedClient(
+  folder: Folder,
+  { start }: Recipe,
+  { buildCommand, suggest }: RecipeOptions,
+): string[] {
+  if (!/"prisma": *"(?!\D*[1-6]\b)/.test(folder.text('package.json') ?? '')) return [];
+  const scripts = scriptsOf(folder);
+  const build = buildCommand ?? ('build' in scripts ? 'npm run build' : '');
+  const steps = withCalledScripts([build, start, scripts['postinstall'], scripts['prepare']].join(' '), {
+    scripts,
+  });
+  if (steps.includes('prisma generate')) return [];
+  const command = shellWord(`prisma generate${build && ` && ${build}`}`);
+  return [
+    `nothing generates Prisma's client; to do that in the build: ${suggest(`--build-command ${command}`)}`,
+  ];
+}
+
 function scriptsOf(folder: Folder): Readonly<Record<string, string>> {
   const manifest = parseJson(folder.text('package.json') ?? '');
   return isRecord(manifest) ? textMapIn(manifest, 'scripts') : {};
-}
-
-const drivers = {
-  postgres: /"(?:pg|pg-promise|postgres|postgresql)"|\b(?:psycopg|asyncpg)/i,
-  mariadb: /"(?:mysql2?|mariadb)"|\b(?:mysqlclient|pymysql)/i,
-  redis: /"(?:ioredis|bullmq)"|(?:^|")redis\b/im,
-};
-
-function missingDatabases(folder: Folder, options: RecipeOptions): string[] {
-  const { variables = [], suggest } = options;
-  const lists = ['package.json', 'requirements.txt', 'pyproject.toml', 'Pipfile', 'prisma/schema.prisma']
-    .map((one) => (folder.text(one) ?? '').replace(/^\s*#.*|"keywords"[^\]]*/gm, ''))
-    .join('\n');
-  const given = [...variables, ...wantedDatabases(options).map((one) => one.kind)];
-  return Object.entries(drivers).flatMap(([kind, pattern]) => {
-    const names = kind === 'redis' ? /redis/i : /database|postgres|mysql|mariadb|^DB|^PG/i;
-    return pattern.test(lists) && !given.some((one) => names.test(one))
-      ? `the project has a driver for ${kind}, but no variable names such a server. If it needs one: ${suggest(`--with ${kind}`)}`
-      : [];
-  });
-}
-
-const localUrl =
-  /['"`](?:postgres(?:ql)?|mysql|mongodb|redis)(?:\+\w+)?:\/\/(?:[^\s/]*@)?(?:localhost|127\.0\.0\.1)\b/;
-const localHost = /\bhost['"]? *[:=] *['"](?:localhost|127\.0\.0\.1)['"]/i;
-
-/** Warns of a file that connects to localhost, and reads no variable that could name another server. */
-function localDatabases(folder: Folder): string[] {
-  // Django gets its database from the generated settings.
-  const sources = sourcesIn(folder).filter(
-    ({ text }) => !/\benv\b|environ|getenv|Settings\b|^DATABASES\b/m.test(text),
-  );
-  for (const { path, text } of sources) {
-    const hasLogin =
-      /\bpassword['"]? *[:=]/i.test(text) && /\b(?:database|db|dbname)['"]? *[:=]/i.test(text);
-    const found = localUrl.exec(text) ?? (hasLogin ? localHost.exec(text) : null);
-    if (found !== null)
-      return [
-        `${path}:${text.slice(0, found.index).split('\n').length} connects to a database on localhost, but the ` +
-          'container has none; read its address from a variable, such as the DATABASE_URL that --with sets',
-      ];
-  }
-  return [];
 }
 
 /** A name for a signing key, and then a text as its value or as the default of a variable. */

@@ -104,6 +104,9 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
   const start = own.start ?? `${gunicorn} 'django.core.wsgi:get_wsgi_application()'`;
   const migrate = `${manage} migrate --noinput`;
+  const hasOnlyAdmin = /= \[\s*.*admin\.site\.urls\),\s*\]\s*$/.test(
+    folder.text(path.replace(/\w+$/, 'urls.py')) ?? '',
+  );
   const keys = isFormer ? ['DJANGO_SECRET_KEY'] : ['SECRET_KEY', 'DJANGO_SECRET_KEY'];
   return {
     title: 'Django',
@@ -144,7 +147,9 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
         : []),
     ],
     notes: [
-      'DEBUG is off in the container, so a new project only has the page /admin/.',
+      ...(hasOnlyAdmin
+        ? ['DEBUG is off in the container, so a new project only has the page /admin/.']
+        : []),
       ...(file === undefined
         ? ['There is no requirements.txt, so the image only gets Django and its server.']
         : []),

@@ -11,9 +11,11 @@ import { addToOverrideFile } from '../../src/deploy/revisions/change-override.ts
 import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
 import { isForDevelopment } from '../../src/init/command.ts';
 import { databaseFiles } from '../../src/init/databases.ts';
+import { generate } from '../../src/init/generate.ts';
 import { appOptionsProblem, mergedAppOptions } from '../../src/model/app-options.ts';
 import { withAdditions } from '../../src/spec/print/add-to-file.ts';
 import { fc } from '../property.ts';
+import { folderOf } from './folder.ts';
 
 /** Chooses and loads the files as a run does. `former`: the generated file that the application runs from. */
 async function run(
@@ -147,6 +149,30 @@ test.for([
     '--volume /app/public/uploads',
     { override: 'services: {web: {volumes: ["up:/app/public/uploads"]}}\nvolumes: {up: {}}' },
   ],
+  [{ 'a.js': 'open("sqlite:////tmp/a.db")' }, '--volume /tmp/a.db', { volumes: ['/tmp/a.db'] }],
+  [
+    {
+      'package.json': { scripts: { start: 'node a', build: 'tsc' }, dependencies: { prisma: '^7.1.0' } },
+    },
+    "--build-command 'prisma generate && npm run build'",
+    { buildCommand: 'prisma generate && npm run build' },
+  ],
+  [
+    {
+      'package.json': { ...server['package.json'], dependencies: { pg: '8' } },
+      'a.js': 'process.env.PG_URI',
+    },
+    '--with postgres:PG_URI',
+    { databases: ['postgres:PG_URI'] },
+  ],
+  [
+    {
+      'package.json': { ...server['package.json'], dependencies: { mongoose: '8' } },
+      'a.js': 'process.env.MONGO_URI || local',
+    },
+    'store MONGO_URI',
+    { variables: { MONGO_URI: { value: 'x' } } },
+  ],
   [{ 'client/package.json': {} }, 'client/ is neither built', { buildCommand: 'make' }],
   [
     { 'package.json': { scripts: { start: 'nodemon a' } }, 'a.js': 'a.listen(1)' },
@@ -261,7 +287,10 @@ test.for([
   ["connect(process.env.URL ?? 'postgres://localhost/a')", /^$/],
   ["listen({ host: 'localhost' })", /^$/],
   ["get('/uploads'); require('./routes/uploads'); open(dir + '/x/a.db'); open('./a.db')", /^$/],
-  ["open('db/a.db'); open('/tmp/a.db')", /^$/],
+  ["open('db/a.db'); open('/tmp/a.png')", /^$/],
+  ["new Database(':memory:')", /a.js:1 has a database in memory.*--volume \/data/],
+  ["open(mode === 'test' ? ':memory:' : 'a.db')", /^$/],
+  ["listen(process.env.PORT)\nconnect('mongodb://localhost/a')", /a.js:2 connects to a database/],
 ] as const)('the source %s gets the warnings %s', async ([text, expected]) => {
   expect((await run({ ...server, 'a.js': text, 'db/.keep': '' })).warnings).toMatch(expected);
 });
@@ -355,4 +384,26 @@ test('without an example, the variables that the sources read without a default 
     'b.py': "f(os.environ['MAIL'], os.getenv('MODE', 'a'), os.environ.get('SIZE') or 1)",
   });
   expect(warnings).toContain('without a value here: JWT_KEY, MAIL. ');
+});
+
+test.for(['', 'CREATE DATABASE mine;\n\\c mine\n'])(
+  'a schema that begins with %j is loaded into the added database',
+  async (head) => {
+    const files = { ...server, 'db/schema.sql': `${head}CREATE TABLE a();\n` };
+    const { warnings, cwd } = await run(files, { databases: ['postgres'] });
+    const [, print] = /^.*once: (.*) \| flotilla compose -p shop exec -T db psql;.*\n$/.exec(warnings);
+    expect(execFileSync('sh', ['-c', print], { cwd, encoding: 'utf8' })).toBe('CREATE TABLE a();\n');
+    expect((await run(files, { databases: ['postgres'], migrateCommand: 'none' })).warnings).toBe('');
+  },
+);
+
+test.for([
+  ['', true],
+  ["path('', home),\n", false],
+] as const)('Django with the URLs %j only has /admin/: %s', ([more, isSaid]) => {
+  const folder = folderOf({
+    'manage.py': "setdefault('DJANGO_SETTINGS_MODULE', 'a.settings')",
+    'a/urls.py': `urlpatterns = [\npath('admin/', admin.site.urls),\n${more}]\n`,
+  });
+  expect(generate(folder, { suggest: String }).notes.join().includes('/admin/')).toBe(isSaid);
 });

@@ -1,0 +1,102 @@
+import { shellWord } from '../base/shell-word.ts';
+import { wantedDatabases } from '../model/app-options.ts';
+import { isDatabaseName } from '../model/generated-keys.ts';
+import { type Folder, pathsIn, type RecipeOptions, sourcesIn, variablesReadIn } from './recipe.ts';
+
+const drivers = {
+  postgres: /"(?:pg|pg-promise|postgres|postgresql)"|\b(?:psycopg|asyncpg)/i,
+  mariadb: /"(?:mysql2?|mariadb)"|\b(?:mysqlclient|pymysql|mysql.connector|flask.mysql)/i,
+  redis: /"(?:ioredis|bullmq)"|(?:^|")redis\b/im,
+  MongoDB: /"mongo(?:db|ose)"|pymongo|mongoengine|(?:^|")motor\b/im,
+};
+
+/** Warns of a driver whose server no variable names. */
+export function missingDatabases(folder: Folder, options: RecipeOptions): string[] {
+  const { variables = [], suggest } = options;
+  const lists = ['package.json', 'requirements.txt', 'pyproject.toml', 'Pipfile', 'prisma/schema.prisma']
+    .map((one) => (folder.text(one) ?? '').replace(/^\s*#.*|"keywords"[^\]]*/gm, ''))
+    .join('\n');
+  const given = [...variables, ...wantedDatabases(options).map((one) => one.kind)];
+  const urls = variablesReadIn(folder).flatMap(({ name }) =>
+    /UR[LI]$|CONNECTION/.test(name) ? name : [],
+  );
+  return Object.entries(drivers).flatMap(([kind, pattern]) => {
+    const names =
+      { redis: /redis/i, MongoDB: /mongo|atlas|database|^DB|^CONNECTION/i }[kind] ??
+      /database|postgres|mysql|mariadb|^DB|^PG|^CONNECTION/i;
+    if (!pattern.test(lists) || given.some((one) => names.test(one))) return [];
+    const own = urls.filter((one) => names.test(one));
+    const isUsual = own.length === 0 || own.some((one) => /^(?:DATABASE|REDIS)_URL$/.test(one));
+    const fix =
+      kind === 'MongoDB'
+        ? `add it to the override file or use a hosted one, and store ${own[0] ?? 'its URL'} with flotilla env set`
+        : suggest(`--with ${kind}${isUsual ? '' : `:${own[0]}`}`);
+    return `the project has a driver for ${kind}, but no variable names such a server. If it needs one: ${fix}`;
+  });
+}
+
+const localUrl =
+  /['"`](?:postgres(?:ql)?|mysql|mongodb|redis)(?:\+\w+)?:\/\/(?:[^\s/]*@)?(?:localhost|127\.0\.0\.1)\b/;
+const localHost = /\bhost['"]? *[:=] *['"](?:localhost|127\.0\.0\.1)['"]/i;
+
+/** Warns of a file that connects to localhost, and reads no variable that could name another server. */
+export function localDatabases(folder: Folder): string[] {
+  // Django gets its database from the generated settings.
+  const sources = sourcesIn(folder).filter(
+    ({ text }) =>
+      !/\benv\b|environ|getenv|Settings\b|^DATABASES\b/m.test(
+        text.replace(/.*env.*\b(?:PORT|\w*SECRET\w*)\b.*/g, ''),
+      ),
+  );
+  for (const { path, text } of sources) {
+    const hasLogin =
+      /\bpassword['"]? *[:=]/i.test(text) && /\b(?:database|db|dbname)['"]? *[:=]/i.test(text);
+    const found = localUrl.exec(text) ?? (hasLogin ? localHost.exec(text) : null);
+    if (found !== null)
+      return [
+        `${path}:${text.slice(0, found.index).split('\n').length} connects to a database on localhost, but the ` +
+          'container has none; read its address from a variable, such as the DATABASE_URL that --with sets',
+      ];
+  }
+  return [];
+}
+
+/** Warns of SQLite in memory or in /tmp, where the search for data outside volumes doesn't find it. */
+export function volatileDatabases(folder: Folder, { volumes = [], suggest }: RecipeOptions): string[] {
+  for (const { path, text } of sourcesIn(folder))
+    for (const { 1: file, index } of text.matchAll(/:memory:|(?:['"`]|:\/\/\/)(\/tmp\/[\w./-]+)/g)) {
+      const lines = text.slice(0, index).split('\n');
+      const isForTests = /\btest/i.test(lines.slice(-4).join());
+      if (isForTests || (file !== undefined && (!isDatabaseName(file) || volumes.includes(file))))
+        continue;
+      const fix = file === undefined ? 'name a file in /data instead, and run' : 'run';
+      return [
+        `${path}:${lines.length} has a database in ${file ?? 'memory'}, so each deployment empties it, and backups ` +
+          `lack it. To keep it, ${fix}: ${suggest(`--volume ${file ?? '/data'}`)}`,
+      ];
+    }
+  return [];
+}
+
+/** The lines with which a script chooses a database of its own. Both JavaScript and grep read this pattern. */
+const ownDatabase = String.raw`^((create|drop) database|use|\\c|\\connect) `;
+
+/** Warns of a file with tables for an added database. It may also drop them, so it is only loaded by hand. */
+export function unloadedSchema(folder: Folder, options: RecipeOptions): string[] {
+  const { dir = '.', owner, suggest } = options;
+  const { kind } = wantedDatabases(options).find((one) => one.kind !== 'redis') ?? {};
+  const file = pathsIn(folder).find(
+    (one) => one.endsWith('.sql') && /\bcreate table\b/i.test(folder.text(one) ?? ''),
+  );
+  if (kind === undefined || file === undefined) return [];
+  const path = shellWord(dir === '.' ? file : `${dir}/${file}`);
+  const print = new RegExp(ownDatabase, 'im').test(folder.text(file) ?? '')
+    ? `grep -viE '${ownDatabase}'`
+    : 'cat';
+  const client = kind === 'postgres' ? 'psql' : `sh -c 'mariadb -uapp -p"$MARIADB_PASSWORD" app'`;
+  return [
+    `${path} creates tables, but nothing is known to run it, and an added database starts empty. To load it once: ` +
+      `${print} ${path} | flotilla compose ${owner === undefined ? '' : `-p ${owner} `}exec -T db ${client}; ` +
+      `to end this warning: ${suggest('--migrate-command none')}`,
+  ];
+}
