@@ -85,8 +85,14 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
 
 /** The lines that give a service the parts of its databases' URLs. */
 function databaseVariables(options: RecipeOptions): string {
-  const { top, dir, variables: given = [] } = options;
-  const read = variablesReadIn(folderBelow(top, dir)).map((one) => one.name);
+  const { top, dir, variables = [] } = options;
+  const folder = folderBelow(top, dir);
+  // A host in .env is meant for a laptop, unless it is a domain or the address of another machine.
+  const hosts = `${top.text('.env')}\n${folder.text('.env')}`.match(
+    /^\w+(?:HOST|HOSTNAME|SERVER)(?= *= *['"]?(?!127\.)[\w-]+\.)/gm,
+  );
+  const given = [...variables, ...(hosts ?? [])];
+  const read = variablesReadIn(folder).map((one) => one.name);
   const parts = wantedDatabases(options).flatMap(({ kind, variable }) =>
     variable === undefined ? urlParts(kind, { read, given }) : [],
   );

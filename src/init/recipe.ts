@@ -117,7 +117,7 @@ export function variablesReadIn(
         fallback === undefined && !/\bif \(?(?:os\.)?$/.test(text.slice(Math.max(0, index - 8), index)),
     })),
     ...[...text.matchAll(/\{([^{}]*)\} *= *process\.env\b/g)].flatMap(([, names = '']) =>
-      [...names.matchAll(/\b([A-Z][A-Z\d_]+)\b( *=)?/g)].map(([, name = '', fallback]) => ({
+      [...names.matchAll(/\b([A-Z][A-Z\d_]+)\b(?:: *\w+)?( *=)?/g)].map(([, name = '', fallback]) => ({
         name,
         isNeeded: fallback === undefined,
       })),

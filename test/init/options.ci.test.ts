@@ -407,3 +407,19 @@ test.for([
   });
   expect(generate(folder, { suggest: String }).notes.join().includes('/admin/')).toBe(isSaid);
 });
+
+test.for([
+  ['localhost', undefined, 'db'],
+  ['sql.example.com', undefined, 'sql.example.com'],
+  ['localhost', 'STATS_URL', 'localhost'],
+] as const)(
+  'with DB_HOST=%s in .env and a database for %s, the host is %s',
+  async ([host, variable, expected]) => {
+    const override = withAdditions('', databaseFiles({ kind: 'postgres', variable }, ['web']));
+    const { services } = await run(
+      { ...server, 'a.js': 'process.env.DB_HOST', '.env': `DB_HOST=${host}` },
+      { override },
+    );
+    expect(services.web.environment.DB_HOST).toBe(expected);
+  },
+);

@@ -44,7 +44,7 @@ export async function* withGeneratedFile(
     former === null
       ? generated(top, {
           ...options,
-          databases: [...(given.databases ?? []), ...databasesIn(source.override ?? '')],
+          databases: [...(given.databases ?? []), ...addedDatabases(source.override ?? '')],
         })
       : asBefore(top, former, options);
   const lines = [
@@ -127,6 +127,15 @@ function asBefore(top: Folder, former: string, options: GenerateOptions): Made {
     if (!isAppError(error, 'CLI_UNKNOWN_PROJECT') || hasOptions) throw error;
     return kept(error.message);
   }
+}
+
+/** The databases of an override file, as `--with` names them. */
+function addedDatabases(override: string): string[] {
+  return databasesIn(override).map((kind) => {
+    const { service, variable } = databaseNames[kind];
+    const own = new RegExp(String.raw`(\w+): \S+@${service}:`).exec(override)?.[1] ?? variable;
+    return own === variable ? kind : `${kind}:${own}`;
+  });
 }
 
 function mountedIn(compose: string): string[] {
