@@ -391,7 +391,7 @@ test.for(['', 'CREATE DATABASE mine;\n\\c mine\n'])(
   async (head) => {
     const files = { ...server, 'db/schema.sql': `${head}CREATE TABLE a();\n` };
     const { warnings, cwd } = await run(files, { databases: ['postgres'] });
-    const [, print] = /^.*once: (.*) \| flotilla compose -p shop exec -T db psql;.*\n$/.exec(warnings);
+    const [, print] = /^.*once: (.*) \| flotilla exec -i -p shop db psql;.*\n$/.exec(warnings);
     expect(execFileSync('sh', ['-c', print], { cwd, encoding: 'utf8' })).toBe('CREATE TABLE a();\n');
     expect((await run(files, { databases: ['postgres'], migrateCommand: 'none' })).warnings).toBe('');
   },
