@@ -93,11 +93,11 @@ export function unloadedSchema(folder: Folder, options: RecipeOptions): string[]
   const print = new RegExp(ownDatabase, 'im').test(folder.text(file) ?? '')
     ? `grep -viE '${ownDatabase}'`
     : 'cat';
-  const exec = owner === undefined ? 'compose exec -T' : `exec -i -p ${owner}`;
+  const exec = owner === undefined ? 'flotilla compose exec -T' : `flotilla exec -i -p ${owner}`;
   const client = kind === 'postgres' ? 'psql' : `sh -c 'mariadb -uapp -p"$MARIADB_PASSWORD" app'`;
   return [
     `${path} creates tables, but nothing is known to run it, and an added database starts empty. To load it once: ` +
-      `${print} ${path} | flotilla ${exec} db ${client}; ` +
+      `${print} ${path} | ${exec} db ${client}; ` +
       `to end this warning: ${suggest('--migrate-command none')}`,
   ];
 }
