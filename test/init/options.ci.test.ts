@@ -13,6 +13,7 @@ import { isForDevelopment } from '../../src/init/command.ts';
 import { databaseFiles } from '../../src/init/databases.ts';
 import { generate } from '../../src/init/generate.ts';
 import { appOptionsProblem, mergedAppOptions } from '../../src/model/app-options.ts';
+import { serverFilesIn } from '../../src/model/data/database-server.ts';
 import { withAdditions } from '../../src/spec/print/add-to-file.ts';
 import { fc } from '../property.ts';
 import { folderOf } from './folder.ts';
@@ -423,3 +424,9 @@ test.for([
     expect(services.web.environment.DB_HOST).toBe(expected);
   },
 );
+
+test('an added PostgreSQL offers TLS, and is still known as the server of its files', async () => {
+  const { db } = (await run(server, { databases: ['postgres'] })).services;
+  expect(db.command.at(-1)).toMatch(/--ssl=on[^]*postgres "\$@"/);
+  expect(serverFilesIn(db, db.volumes[0], 'shop')).toBe('postgres db-data');
+});
