@@ -76,7 +76,7 @@ describe.skipIf(!hasMicromamba)('a real API server', { timeout: 600_000 }, () =>
   test.for([...cases, ['fullstack', ['compose.yaml', 'second.yaml']] as const])(
     'accepts the example %s: %j',
     async ([name, files]) => {
-      const env = name === 'shop' ? { DB_PASSWORD: 'secret' } : {};
+      const env = { DB_PASSWORD: 'secret', DB_ADMIN_PASSWORD: 'other' };
       expect(await check(join(examples, name), files, env)).toMatchObject(clean);
     },
   );
