@@ -12,6 +12,8 @@ names() {
 
 for name in $(names | sort -u); do
   [[ $name == *:* ]] || name+=:latest
+  # This stand-in has the machine's version of Debian, and examples/patroni needs the packages of the one that it names.
+  [[ $name != debian:* ]] || continue
   # Other names are stages of a Dockerfile, or images that an example builds.
   curl -fs -o /dev/null "$registry/v2/library/${name%:*}/tags/list" || continue
   ! bin/flotilla image inspect "$name" >/dev/null 2>&1 || continue
