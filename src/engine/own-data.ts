@@ -7,7 +7,7 @@ import { copyLabels, keptName } from '../model/data/data-hold.ts';
 import { headBytes, withoutLog } from '../model/data/database-files.ts';
 import { type DataPlace, ownDataPlaces, parentOf } from '../model/data/find-own-data.ts';
 import { type OwnData, ownDataLabels } from '../model/data/own-data.ts';
-import { containerKeepsData, volumeKeyOf, isDatabaseName } from '../model/generated-keys.ts';
+import { containerKeepsData, isDatabaseName, volumeKeyOf } from '../model/generated-keys.ts';
 import { closeRootfs, openRootfs } from '../os/rootfs.ts';
 import { openLiveTree } from './build/live-tree.ts';
 import { toLatin1, type Tree } from './build/tree.ts';

@@ -4,10 +4,10 @@ import { withAdditions } from '../spec/print/add-to-file.ts';
 import { commandOf } from './command.ts';
 import { databaseFiles, urlParts } from './databases.ts';
 import {
+  folderBelow,
   type Recipe,
   type RecipeOptions,
   unknownProject,
-  folderBelow,
   variablesReadIn,
 } from './recipe.ts';
 import { volumePath } from './steps.ts';

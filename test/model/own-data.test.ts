@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isWithin } from '../../src/base/absolute-path.ts';
 import { ownDataPlaces } from '../../src/model/data/find-own-data.ts';
-import { serverFilesIn, databasesInMemory } from '../../src/model/data/database-server.ts';
+import { databasesInMemory, serverFilesIn } from '../../src/model/data/database-server.ts';
 import { publicDatabase } from '../../src/model/data/public-database.ts';
 import { fc } from '../property.ts';
 

@@ -4,7 +4,7 @@ import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Gap } from '../../model/backups/records.ts';
 import { databasesInMemory } from '../../model/data/database-server.ts';
-import { ownDataAdvice, ownDataText, isOwnDatabase } from '../../model/data/own-data.ts';
+import { isOwnDatabase, ownDataAdvice, ownDataText } from '../../model/data/own-data.ts';
 import { isLogOfMountedFile, isScratchPath, logAdvice, ownFiles } from '../../model/data/own-files.ts';
 import { keepDataKey } from '../../model/generated-keys.ts';
 import { supports } from '../../model/node-version.ts';

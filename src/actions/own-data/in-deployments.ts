@@ -6,12 +6,12 @@ import { waitUntil } from '../../base/wait-until.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
 import {
+  isOwnDatabase,
   type OwnData,
   ownDataAdvice,
   ownDataLabels,
   ownDataText,
   savedCopiesMax,
-  isOwnDatabase,
 } from '../../model/data/own-data.ts';
 import {
   isLinkedFile,

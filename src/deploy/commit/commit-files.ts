@@ -5,7 +5,7 @@ import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
-import { type AppOptions, appOptionRows, optionCommand, isNoFile } from '../../model/app-options.ts';
+import { appOptionRows, type AppOptions, isNoFile, optionCommand } from '../../model/app-options.ts';
 import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';

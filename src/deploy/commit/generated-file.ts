@@ -5,7 +5,7 @@ import { isRecord, textIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { type Folder, folderBelow, type GenerateOptions, variablesReadIn } from '../../init/recipe.ts';
-import { appOptionRows, wantedDatabases, isNoFile } from '../../model/app-options.ts';
+import { appOptionRows, isNoFile, wantedDatabases } from '../../model/app-options.ts';
 import { generatedName, isLinkedFile, keepDataKey } from '../../model/generated-keys.ts';
 import { databaseNames } from '../../model/revisions/override.ts';
 import { parseDotenv } from '../../spec/dotenv/parse.ts';

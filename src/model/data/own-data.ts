@@ -1,7 +1,7 @@
 import { flag, named, object, oneOf, text, type ValueOf } from '../../base/shape.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { optionCommand } from '../app-options.ts';
-import { linkedSuffix, settingsOwnerOf, isDatabaseName } from '../generated-keys.ts';
+import { isDatabaseName, linkedSuffix, settingsOwnerOf } from '../generated-keys.ts';
 import type { Service } from '../project.ts';
 import { withoutLog } from './database-files.ts';
 
