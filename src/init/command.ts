@@ -19,12 +19,14 @@ export function commandOf(line: string, shell: 'bash' | 'sh' = 'bash'): string {
 
 const development = new RegExp(
   [
-    String.raw`(?:^|[\s/"'])(?:nodemon|(?:ts-)?node-dev|tsnd|webpack-dev-server|live-server|browser-sync|runserver\w*)(?![\w.-])`,
+    String.raw`(?:^|[\s/"'])(?:nodemon|(?:ts-)?node-dev|tsnd|webpack-dev-server|live-server|` +
+      String.raw`browser-sync|runserver\w*)(?![\w.-])`,
     String.raw`\s--(?:watch|serve|reload|hot|hmr|inspect)\b`,
     // A word after a flag is its value, as in `--env dev`.
     String.raw`(?:^|\s)(?!(?:run|yarn|pnpm|cd|migrate) )\w[\w@/.-]* (?:dev|develop|watch|preview)(?:\s|$)`,
     String.raw`(?:^|\s)(?:(?:vite|next|nuxt)(?: -.*)?$|parcel(?! build)|flask(?: -\S+ \S+)* run)`,
-    String.raw`\b(?:(?:react-scripts|react-app-rewired|craco|docusaurus|expo) start|(?:ng|nx|vite|vue-cli-service|webpack) serve)\b`,
+    String.raw`\b(?:(?:react-scripts|react-app-rewired|craco|docusaurus|expo) start|` +
+      String.raw`(?:ng|nx|vite|vue-cli-service|webpack) serve)\b`,
   ].join('|'),
   'm',
 );

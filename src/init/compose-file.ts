@@ -54,7 +54,8 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
     generate:
       generates.length === 0
         ? ''
-        : `# A push generates this variable, and stores it as a secret. On your own machine, it is in .env.\nx-generate: [${generates.join(', ')}]`,
+        : '# A push generates this variable, and stores it as a secret. On your own machine, it is in .env.\n' +
+          `x-generate: [${generates.join(', ')}]`,
     others: others.join(''),
     volumes: lines(mounts.size > 0 && 'volumes:', ...[...mounts.keys()].map((key) => `  ${key}: {}`)),
   });

@@ -48,8 +48,10 @@ export function doubtsOf(
     ...(found === null
       ? []
       : [
-          `the project has migrations (${found.sign}), but nothing is known to run them. To run them before each update: ` +
-            `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; if the server runs them itself, give "none"`,
+          `the project has migrations (${found.sign}), but nothing is known to run them. ` +
+            'To run them before each update: ' +
+            `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; ` +
+            'if the server runs them itself, give "none"',
         ]),
     ...(isMigrated || found !== null || schemas.length > 0 ? schemas : setupScripts(folder, options)),
     ...missingDatabases(folder, options),
@@ -137,8 +139,14 @@ function scriptsOf(folder: Folder): Readonly<Record<string, string>> {
 }
 
 /** A name for a signing key, and then a text as its value or as the default of a variable. */
-const keyInSource =
-  /(?:\b(?:\w+_|jwt|session|cookie|token)?secret(?:_?key)?(?:_base)?['"\]]*(?:: *\w+)? *(?:=|:|\|\||\?\?) *(?:[^'"\n]*(?:['"]\w+['"][^'"\n]*)?(?:\|\||\?\?|\bor) *|[\w.]+\(\s*['"]\w+['"],\s*(?:default *= *)?)?|\bcookieParser\(|\b(?:app\.keys *=|keys:) *\[(?=.*(?:key|secret))|\bjwt\.sign\(.*, *)b?['"][^'"\n]{3,}['"]/gi;
+const keyInSource = new RegExp(
+  String.raw`(?:\b(?:\w+_|jwt|session|cookie|token)?secret(?:_?key)?(?:_base)?['"\]]*(?:: *\w+)? *(?:=|:|\|\||\?\?) *` +
+    String.raw`(?:[^'"\n]*(?:['"]\w+['"][^'"\n]*)?(?:\|\||\?\?|\bor) *|` +
+    String.raw`[\w.]+\(\s*['"]\w+['"],\s*(?:default *= *)?)?|` +
+    String.raw`\bcookieParser\(|\b(?:app\.keys *=|keys:) *\[(?=.*(?:key|secret))|\bjwt\.sign\(.*, *)` +
+    String.raw`b?['"][^'"\n]{3,}['"]`,
+  'gi',
+);
 
 /** Warns of signing keys in the sources, unless a variable replaces them. */
 export function keysInSources(
@@ -190,7 +198,10 @@ export function projectsBelow(folder: Folder, { dir = '.', suggest }: RecipeOpti
     .sort((a, b) => starts(b) - starts(a))
     .map((one) => (dir === '.' ? one : `${dir}/${one}`));
   if (all[0] === undefined) return null;
-  return `choose the directory of the application (${all.slice(0, 5).join(', ')}): ${suggest(`--dir ${shellWord(all[0])}`)}`;
+  return (
+    `choose the directory of the application (${all.slice(0, 5).join(', ')}): ` +
+    suggest(`--dir ${shellWord(all[0])}`)
+  );
 }
 
 function unbuiltProjects(folder: Folder, { dockerfile }: Recipe, options: RecipeOptions): string[] {

@@ -56,7 +56,8 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
       ...(recipe.workDir === null || options.volumes !== undefined
         ? []
         : [
-            `If the server writes a database or uploads to a directory, name it: ${options.suggest('--volume DIRECTORY')}`,
+            'If the server writes a database or uploads to a directory, name it: ' +
+              options.suggest('--volume DIRECTORY'),
           ]),
       ...[...processes].map(
         ([name, line]) =>
@@ -167,8 +168,10 @@ function recipeOf(folder: Folder, options: RecipeOptions): Recipe {
   return site;
 }
 
-const serverFile =
-  /\.(?:php|phtml|py|rb|go|rs|java|jsp|cs|aspx?|exs?|cgi|pl)$|\/package\.json$|(?:^|\/)(?:Dockerfile|Procfile|Pipfile|Gemfile|requirements\.txt|pyproject\.toml)$/;
+const serverFile = new RegExp(
+  String.raw`\.(?:php|phtml|py|rb|go|rs|java|jsp|cs|aspx?|exs?|cgi|pl)$|\/package\.json$|` +
+    String.raw`(?:^|\/)(?:Dockerfile|Procfile|Pipfile|Gemfile|requirements\.txt|pyproject\.toml)$`,
+);
 const serverCode =
   /\b(?:require\(|from )['"](?:(?:node:)?https?|express|fastify|koa|hono)['"]|\b(?:Deno|Bun)\.serve\(/;
 
@@ -185,7 +188,8 @@ function refuseServerSources(folder: Folder, options: RecipeOptions): void {
     paths.find((one) => one.endsWith('/index.html'))?.replace('/index.html', '') ?? 'DIRECTORY';
   const below = projectsBelow(folder, options) ?? 'add a Dockerfile that starts the server';
   throw unknownProject(
-    `there is an index.html, but also the sources of a program (${found.slice(0, 3).join(', ')}), so this is not served as plain HTML`,
+    `there is an index.html, but also the sources of a program (${found.slice(0, 3).join(', ')}), ` +
+      'so this is not served as plain HTML',
     `${below}; or name a directory that only has pages: ${options.suggest(`--dir ${shellWord(pages)}`)}`,
   );
 }

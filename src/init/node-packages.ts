@@ -110,9 +110,10 @@ function commandsOf(
   }
   // A newer Yarn would raise the format, which --immutable refuses.
   const format = /^__metadata:\s+version: (\d+)/m.exec(lockText ?? '')?.[1] ?? '';
+  const release = version ?? { 4: '2', 5: '3.1', 6: '3', 8: '4.12', 9: '4.14' }[format] ?? '4';
   return {
     tool:
-      `RUN npm install --global --force @yarnpkg/cli-dist@${version ?? { 4: '2', 5: '3.1', 6: '3', 8: '4.12', 9: '4.14' }[format] ?? '4'}\n` +
+      `RUN npm install --global --force @yarnpkg/cli-dist@${release}\n` +
       'ENV YARN_NODE_LINKER=node-modules YARN_GLOBAL_FOLDER=/cache',
     install: `yarn install${ifLocked('--immutable')}`,
     prune: null,

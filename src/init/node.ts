@@ -29,7 +29,9 @@ export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | nul
   if (own !== undefined && unfit === undefined && !isOnlySite)
     return { ...serverRecipe(project, own, options), warnings: startDoubts(lines, project, options) };
   const other = builtServerOf(project) ?? entryOf(project, lines);
-  const toName = `to name the command: ${options.suggest(`--start-command ${shellWord((site && other) ?? 'COMMAND')}`)}`;
+  const toName =
+    'to name the command: ' +
+    options.suggest(`--start-command ${shellWord((site && other) ?? 'COMMAND')}`);
   if (site !== null) {
     const hasServer =
       !isOnlySite && (other !== undefined || ['express', 'fastify', 'koa', 'hono'].some(project.has));
@@ -138,12 +140,14 @@ function noServer(
   if (has('@sveltejs/kit') || has('astro'))
     return unknownProject(
       'the adapter of this project builds neither a server for Node.js nor a static site',
-      `install ${has('astro') ? '@astrojs/node' : '@sveltejs/adapter-node'}, and name it in the project's configuration`,
+      `install ${has('astro') ? '@astrojs/node' : '@sveltejs/adapter-node'}, ` +
+        "and name it in the project's configuration",
     );
   const below = projectsBelow(folder, options);
   return unknownProject(
     unfit ?? 'package.json has no script that starts a server for production, and no known static build',
-    `${below === null ? '' : `${below}; or `}name the command: ${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
+    `${below === null ? '' : `${below}; or `}name the command: ` +
+      `${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
   );
 }
 

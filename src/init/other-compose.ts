@@ -36,7 +36,9 @@ export function unrelatedFile(top: Folder, path: string, dir?: string): Unrelate
   const databases = new Set(images.flatMap((one) => kinds[databaseFamilyOf(one) ?? ''] ?? []));
   if (databases.has('postgres')) databases.delete('mariadb');
   return {
-    message: `${path} only runs ${[...new Set(images)].slice(0, 5).join(', ')}, and does not build this project (${title})`,
+    message:
+      `${path} only runs ${[...new Set(images)].slice(0, 5).join(', ')}, ` +
+      `and does not build this project (${title})`,
     isForLaptop: isForLaptop && images.some((one) => databaseFamilyOf(one) !== null),
     flags: databases.size === 0 ? '' : ` --with ${[...databases].join(',')}`,
   };
@@ -52,8 +54,10 @@ function projectTitle(
     return dockerfile?.startsWith('FROM nginx') === true ? null : title;
   } catch (error) {
     if (!isAppError(error)) throw error;
-    const list =
-      /(?:^|\/)(?:package\.json|requirements\.txt|pyproject\.toml|go\.mod|Gemfile|composer\.json|Cargo\.toml|pom\.xml)$/;
+    const list = new RegExp(
+      String.raw`(?:^|\/)(?:package\.json|requirements\.txt|pyproject\.toml|go\.mod|` +
+        String.raw`Gemfile|composer\.json|Cargo\.toml|pom\.xml)$`,
+    );
     return (isForLaptop ? pathsIn(top).find((one) => list.test(one)) : null) ?? null;
   }
 }

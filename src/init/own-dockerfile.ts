@@ -42,7 +42,8 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
     check: null,
     warnings: isDoubtful
       ? [
-          `the Dockerfile seems to start a server for development (${command}); to name another command: ${options.suggest('--start-command COMMAND')}`,
+          `the Dockerfile seems to start a server for development (${command}); ` +
+            `to name another command: ${options.suggest('--start-command COMMAND')}`,
         ]
       : [],
     notes:
@@ -63,7 +64,10 @@ function finalStages({ stages }: Dockerfile): Stage[] {
   return chain;
 }
 
-/** The last WORKDIR, and the ports: those of EXPOSE, or else that of `ENV PORT`, or else that of a well-known web server. */
+/**
+ * The last WORKDIR, and the ports: those of EXPOSE, or else that of `ENV PORT`,
+ * or else that of a well-known web server.
+ */
 function factsOf(
   { globals, escape }: Dockerfile,
   stages: readonly Stage[],

@@ -142,7 +142,8 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
       ...own.warnings,
       ...(/^MEDIA_ROOT\b/m.test(settings)
         ? [
-            "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT; if visitors download them, add a view for MEDIA_URL",
+            "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT; " +
+              'if visitors download them, add a view for MEDIA_URL',
           ]
         : []),
     ],
@@ -202,7 +203,8 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   if (start === null)
     throw unknownProject(
       `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
-      `name the command of its server in a Procfile, or with: ${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
+      'name the command of its server in a Procfile, or with: ' +
+        `${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
     );
   return {
     title: `a Python server: ${start}`,

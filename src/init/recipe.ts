@@ -72,7 +72,9 @@ const directoriesMax = 5_000;
 const otherPurposes =
   /^(?:\.(?!docker$|deploy$).*|node_modules|vendor|v?env|docs?|examples?|samples?|tests?|__tests__|e2e|fixtures|dev)$/;
 
-/** The paths of a project, those nearest to the top first. The depth is limited, because a link can lead to its parent. */
+/**
+ * The paths of a project, those nearest to the top first. The depth is limited, because a link can lead to its parent.
+ */
 export function pathsIn(folder: Folder, skipped: RegExp = otherPurposes): string[] {
   const found: string[] = [];
   const dirs = ['.'];

@@ -13,7 +13,8 @@ export function excludeFlags({ isOneFile, isFormer }: GenerateOptions): string {
 
 /** Begins a RUN whose command gets the variables of the application. They are in no layer. */
 export const withVariables: string =
-  '--mount=type=secret,id=variables \\\n    if [ -f /run/secrets/variables ]; then . /run/secrets/variables; fi; \\\n   ';
+  '--mount=type=secret,id=variables \\\n' +
+  '    if [ -f /run/secrets/variables ]; then . /run/secrets/variables; fi; \\\n   ';
 
 export function buildStep(line: string | undefined): string {
   if (line === undefined) return '';
@@ -36,7 +37,10 @@ export function volumeSteps({ volumes = [] }: GenerateOptions, workDir: string):
     if (!isLinkedFile(path)) return `RUN ${listOf(['install', '-d', '-o', '1000', '-g', '1000', path])}`;
     const [file, dir] = [path, path + linkedSuffix].map(shellWord);
     const moved = shellWord(path + linkedSuffix + path.slice(path.lastIndexOf('/')));
-    return `RUN install -d -o 1000 -g 1000 ${dir} && if [ -f ${file} ]; then mv ${file} ${dir}; fi && ln -s ${moved} ${file}`;
+    return (
+      `RUN install -d -o 1000 -g 1000 ${dir} && if [ -f ${file} ]; then mv ${file} ${dir}; fi ` +
+      `&& ln -s ${moved} ${file}`
+    );
   });
   return steps.join('\n');
 }

@@ -165,11 +165,17 @@ export function appOptionsProblem(given: AppOptions): string | null {
   }
   const volume = volumes.find((one) => !isPath(one) || one === '.' || one === '/');
   if (volume !== undefined)
-    return `--volume takes a directory of the container that only holds data, such as uploads or /data, not ${JSON.stringify(volume)}`;
+    return (
+      '--volume takes a directory of the container that only holds data, such as uploads or /data, ' +
+      `not ${JSON.stringify(volume)}`
+    );
   if (volumes.length > volumesMax) return `--volume can name at most ${volumesMax} directories`;
   const unknown = databases.find((one) => wantedDatabases({ databases: [one] }).length === 0);
   if (unknown !== undefined)
-    return `--with takes ${databaseKinds.join(', ')}, or one of them with a variable, such as postgres:DB_URL, not ${JSON.stringify(unknown)}`;
+    return (
+      `--with takes ${databaseKinds.join(', ')}, or one of them with a variable, such as postgres:DB_URL, ` +
+      `not ${JSON.stringify(unknown)}`
+    );
   if (wantedDatabases(options).filter((one) => one.kind !== 'redis').length > 1)
     return 'postgres and mariadb would both set DATABASE_URL; choose one of them';
   return null;

@@ -2,7 +2,8 @@ import { isReservedName } from './confine/names.ts';
 import type { Build, Project, Service } from './project.ts';
 import type { RevisionSource } from './revisions/revision-source.ts';
 
-// The keys that generated compose files have. docs/init.md describes them, because `init` hands these files to the user.
+// The keys that generated compose files have.
+// docs/init.md describes them, because `init` hands these files to the user.
 
 /** The name of the file that a run generates. It is on no disk. */
 export const generatedName = 'compose.generated.yaml';

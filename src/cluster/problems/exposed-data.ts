@@ -58,7 +58,11 @@ export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
       projectName,
       sinceMs: createdMs,
       cause: `it runs without the files that a former container has written to ${path}`,
-      fix: `${hasVolume ? '' : 'First give that path a volume, with flotilla volume add or the option --volume. '}${keptAdvice(name)}`,
+      fix:
+        (hasVolume
+          ? ''
+          : 'First give that path a volume, with flotilla volume add or the option --volume. ') +
+        keptAdvice(name),
     };
   }
 }

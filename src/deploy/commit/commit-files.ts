@@ -149,7 +149,9 @@ export function chooseFile(
         }
       : {
           message: `${message}, but it has ${found.slice(0, 5).join(', ')}`,
-          hint: `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${shellWord(first)}`)}${isFree ? '; to generate one instead, give --dir .' : ''}`,
+          hint:
+            `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${shellWord(first)}`)}` +
+            (isFree ? '; to generate one instead, give --dir .' : ''),
         }),
   });
 }

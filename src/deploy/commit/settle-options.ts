@@ -51,7 +51,9 @@ export async function* withSettledOptions(
     // The run loads the files next, and reports this with its own hints.
     if (error instanceof ProjectError) return source;
     if (!isAppError(error, 'DAEMON_BAD_REQUEST')) throw error;
-    const hint = `deploy without these options (${suggest("--with '' --volume ''")}), and use database add or volume add: ${error.hint}`;
+    const hint =
+      `deploy without these options (${suggest("--with '' --volume ''")}), ` +
+      `and use database add or volume add: ${error.hint}`;
     throw new AppError({ code: error.code, message: error.message, hint });
   }
   return { ...source, override: await overrideOf(owner, client) };
@@ -81,7 +83,9 @@ async function* newDatabases(project: Project, options: Settling): Reporting<Ove
     if (clients.some((one) => project.services[one]?.environment?.[variable]))
       yield {
         kind: 'warning',
-        message: `--with ${kind} replaces another value of ${variable}; to use that again: flotilla database rm ${kind} -p ${options.owner}`,
+        message:
+          `--with ${kind} replaces another value of ${variable}; ` +
+          `to use that again: flotilla database rm ${kind} -p ${options.owner}`,
         isForEnd: true,
       };
   }

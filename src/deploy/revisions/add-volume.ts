@@ -18,7 +18,8 @@ export function withVolume(
   const path = cleanPath(given.path);
   if (!path.startsWith('/') || isLinkedFile(path) || appOptionsProblem({ volumes: [path] }) !== null)
     throw badRequest(
-      `a volume needs the whole path of a directory in the container, such as /app/uploads, not ${JSON.stringify(given.path)}`,
+      'a volume needs the whole path of a directory in the container, such as /app/uploads, ' +
+        `not ${JSON.stringify(given.path)}`,
       `flotilla status ${projectName} names the directories with data`,
     );
   const service = given.service ?? clientIn(project, projectName);

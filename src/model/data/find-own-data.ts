@@ -18,7 +18,8 @@ export type DataPlace = Pick<OwnData, 'path' | 'form'> & { readonly files: reado
 
 const scratch = new RegExp(
   String.raw`^/(?:tmp|run|dev|var/(?:tmp|run|lock|spool|lib/(?:apt|dpkg|rpm|nginx|php))|lib/apk)/|` +
-    String.raw`/(?:\.?(?:[\w.]+[-_])?caches?|__pycache__|node_modules|site-packages|staticfiles|\.(?:npm|yarn|next|nuxt|git|pm2|pki))/|` +
+    String.raw`/(?:\.?(?:[\w.]+[-_])?caches?|__pycache__|node_modules|site-packages|staticfiles|` +
+    String.raw`\.(?:npm|yarn|next|nuxt|git|pm2|pki))/|` +
     String.raw`^/home/app/static/|\.(?:log(?:\.[\w-]+)*|pid|lock|te?mp|cache|pyc)$|/cache\.\w+(?:-\w+)?$`,
   'i',
 );
@@ -29,8 +30,11 @@ const system =
   /^\/(?:etc|s?bin|lib\w*|usr\/(?:local\/)?(?:s?bin|lib|etc))\/|\/\.(?!data\/)[^/]+\/|\/(?:sessions?|framework)\//;
 const uploadDir = /^.*?\/(?:[\w-]*uploads?|uploaded[\w-]*|media|attachments)(?=\/)/i;
 const dataDir = /\/\.?(?:data|storage|files|db|database)\//i;
-const dataName =
-  /\.(?:jpe?g|png|gif|webp|avif|heic|pdf|docx?|xlsx?|pptx?|od[ts]|zip|mp[34]|mov|webm|wav|csv|txt|md|(?:nd)?jsonl?|db|bin|dat|pickle|pkl)$|\/[\da-f-]{20,}$/i;
+const dataName = new RegExp(
+  String.raw`\.(?:jpe?g|png|gif|webp|avif|heic|pdf|docx?|xlsx?|pptx?|od[ts]|zip|mp[34]|mov|webm|wav|` +
+    String.raw`csv|txt|md|(?:nd)?jsonl?|db|bin|dat|pickle|pkl)$|\/[\da-f-]{20,}$`,
+  'i',
+);
 const settingsName =
   /(?:config|settings|manifest|package|package-lock|env|openapi|swagger|version)\.(?:json|txt)$/i;
 const codeName =

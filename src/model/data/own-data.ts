@@ -49,6 +49,9 @@ export function ownDataAdvice(
   // A program that replaces its file instead of writing to it also replaces the link.
   const wasLinked = service?.volumes?.some((one) => one.target === path + linkedSuffix) === true;
   if (form === 'file' && !wasLinked && service?.build?.dockerfile_inline !== undefined)
-    return `to move it into a volume: ${optionCommand({ isUpload, owner: projectName }, `--volume ${shellWord(path)}`)}`;
+    return (
+      'to move it into a volume: ' +
+      optionCommand({ isUpload, owner: projectName }, `--volume ${shellWord(path)}`)
+    );
   return `a volume there would hide the code, so let the program write to /data, and run: ${add('/data')}`;
 }
