@@ -225,7 +225,10 @@ describe('a failed start by the restart policy', () => {
    * A container with a restart policy; `end` lets its process exit, `wait` runs its timer and returns the
    * delay.
    */
-  async function running(restart: string): Promise<{
+  async function running(
+    restart: string,
+    more: object = {},
+  ): Promise<{
     driver: TaskDriver;
     engine: FakeEngine;
     told: TaskStatus[];
@@ -237,7 +240,7 @@ describe('a failed start by the restart policy', () => {
     setRestart: (policy: string) => Promise<void>;
   }> {
     const world = new World();
-    world.up(deployment({ web: service({ restart }) }));
+    world.up(deployment({ web: service({ restart, ...more }) }));
     const [assigned] = assignmentOf(world.view, node.nodeId).tasks;
     if (assigned === undefined) throw new Error('no task');
     const engine = fakeEngine({ clock: { nowMs: () => 1000 } });
@@ -334,6 +337,18 @@ describe('a failed start by the restart policy', () => {
     await one.end();
     await one.wait();
     expect(one.told.at(-1)).toMatchObject({ state: 'running', lastFailure: { exitCode: 1 } });
+  });
+
+  test('reports that a run was unhealthy, but not for the crash that follows', async () => {
+    const deploy = { placement: {}, resources: {}, restart_policy: { condition: 'any' } };
+    const one = await running('always', { deploy });
+    one.engine.setHealth(one.engine.containers.list()[0].id, 'unhealthy');
+    one.driver.kick();
+    await one.driver.whenIdle();
+    await one.wait();
+    expect(one.told.at(-1)).toMatchObject({ state: 'running', lastFailure: { wasUnhealthy: true } });
+    await one.end();
+    expect(one.told.at(-1).lastFailure).toEqual({ exitCode: 1, oomKilled: false, finishedMs: 1000 });
   });
 
   test('is no longer counted after a start by a command', async () => {

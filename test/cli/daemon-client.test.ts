@@ -39,7 +39,7 @@ async function callNewDaemon(droppedCount: number) {
   return paths;
 }
 
-test('a command goes on if the new daemon restarts during the first ping', async () => {
+test('a command continues if the new daemon restarts during the first ping', async () => {
   expect(await callNewDaemon(1)).toEqual([ping.path, ping.path, version.path]);
 });
 

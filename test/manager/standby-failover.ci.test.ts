@@ -152,7 +152,7 @@ describe('the volumes of an application', () => {
     },
   );
 
-  test('keep their last copy when they outgrow max_pause, until different settings part them', async () => {
+  test('keep their last copy when they outgrow max_pause, until different settings separate them', async () => {
     const rig = await setUp({}, { versions, given: site({ every: '10s' }) });
     rig.nodes.volumesMax = 1;
     await pass(120);

@@ -90,7 +90,7 @@ test.for([
   expect(serverFilesIn(service, { source: 'files', target: '/data' }, 'shop') !== null).toBe(isDatabase);
 });
 
-test('the server of an application that is named after a database is no database', () => {
+test('the server of an application that is named after a database is not a database', () => {
   const service = { image: 'node-postgres-server', build: {}, ports: [{ target: 1 }] };
   expect(publicDatabase('node-postgres', ['server', service])).toBeNull();
 });
