@@ -13,6 +13,7 @@ function deploy({ count = savedCopiesMax, path = '/up', ownerName = 'shop', hasK
       deployment: { project, commit: 'c', ...more },
     } as never,
     { path: '/up', form: 'directory', projectName: 'shop', serviceName: 'web' } as never,
+    [],
   );
 }
 

@@ -86,9 +86,9 @@ export async function survey(
       gaps.push({
         data: ownDataText(one),
         advice:
-          one.isKept && one.form === 'file'
+          one.isKept && found.some(({ form }) => form === 'file')
             ? `see flotilla status ${one.projectName}`
-            : ownDataAdvice(one),
+            : ownDataAdvice(one, { found }),
       });
     // The size only tells something if nothing has been recognized.
     gaps.push(

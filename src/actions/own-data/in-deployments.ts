@@ -1,17 +1,17 @@
 import { findOwnData, saveOwnData } from '../../api/own-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
-import { shellWord } from '../../base/shell-word.ts';
 import { waitUntil } from '../../base/wait-until.ts';
-import { optionCommand } from '../../model/app-options.ts';
 import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
 import {
   isOwnDatabase,
   type OwnData,
   ownDataAdvice,
   ownDataLabels,
+  type OwnDataScene,
   ownDataText,
   savedCopiesMax,
+  volumesCommand,
 } from '../../model/data/own-data.ts';
 import {
   isLinkedFile,
@@ -48,8 +48,8 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
   const others = (await ownDataOf(context, keepingTasks(admitted))).filter(
     (one) => one.isKept && !takings.some(({ data }) => data.keptAs === one.keptAs),
   );
-  for (const one of others) refuseMoreCopies(admitted, one);
   const before = [...others, ...takings.map((one) => one.data)];
+  for (const one of others) refuseMoreCopies(admitted, one, before);
   const running = takings.filter(
     ({ task }) => task.desired === 'running' && task.status.state !== 'exited',
   );
@@ -81,7 +81,7 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
  * Refuses a new commit that would save a path once too often. Rollbacks, changes of settings and the applications of
  * 0.5.0, which lack the key, still pass. Errors: BASE_LIMIT.
  */
-export function refuseMoreCopies(admitted: Admitted, data: OwnData): void {
+export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: readonly OwnData[]): void {
   const { project, commit, redeploy } = admitted.deployment;
   const hasKey = project.services[data.serviceName]?.[keepDataKey] === true;
   if (commit === undefined || redeploy !== undefined || !hasKey) return;
@@ -90,22 +90,22 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData): void {
     .filter((one) => one.ownerName === project.name && one.desired === 'present' && isOldCopy(one))
     .filter((one) => one.labels[ownDataLabels.path] === data.path);
   if (copies.length < savedCopiesMax) return;
+  const advice = ownDataAdvice(data, sceneOf(admitted, found));
   throw new AppError({
     code: 'BASE_LIMIT',
     message: `${copies.length} kept volumes have former files of ${data.path}, and this deployment would add another`,
     hint:
-      `${adviceFor(admitted, data)}; or remove some that flotilla volume ls --kept lists; if the files don't ` +
+      `${advice}; or remove some that flotilla volume ls --kept lists; if the files don't ` +
       `matter, give ${data.serviceName} \`${keepDataKey}: false\` in the override file`,
   });
 }
 
-function adviceFor(admitted: Admitted, data: OwnData): string {
-  const service = admitted.deployment.project.services[data.serviceName];
-  return ownDataAdvice(data, { service, isUpload: isUploaded(admitted) });
-}
-
-function isUploaded({ context, deployment }: Admitted): boolean {
-  return isLastUploaded(context.queries.record(runRecords, deployment.project.name)?.value);
+function sceneOf(
+  { context, deployment: { project } }: Admitted,
+  found: readonly OwnData[],
+): OwnDataScene {
+  const isUpload = isLastUploaded(context.queries.record(runRecords, project.name)?.value);
+  return { found, services: project.services, isUpload };
 }
 
 /** Workers and migrations come last, so that a volume gets the files of the server. */
@@ -210,38 +210,43 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     await recordSavedData(context);
   }
   const names = new Set(queries.all('volume').map((one) => one.name));
-  for (const one of before.filter(({ keptAs }) => names.has(keptAs))) {
-    const isMounted = project.services[one.serviceName]?.volumes?.some(
-      ({ target = '' }) => writtenPathOf(target) === one.path,
-    );
+  const kept = before.filter(({ keptAs }) => names.has(keptAs));
+  const isMounted = ({ serviceName, path }: OwnData): boolean =>
+    project.services[serviceName]?.volumes?.some(({ target = '' }) => writtenPathOf(target) === path) ===
+    true;
+  const present = await ownDataOf(context, keepingTasks(admitted));
+  const scene = sceneOf(admitted, [...present, ...kept.filter((one) => !isMounted(one))]);
+  for (const one of kept) {
+    const advice = ownDataAdvice(one, scene, { isGone: true });
     yield warning(
       `the new container lacks the files that ${one.containerName} had written to ${one.path}. ` +
         'They are in a kept volume. ' +
-        (isMounted === true ? '' : `The path has no volume yet; ${adviceFor(admitted, one)}. `) +
+        (isMounted(one) ? '' : `The path has no volume yet; ${advice}. `) +
         keptAdvice(one.keptAs),
     );
   }
-  for (const message of await strandedMigrations(admitted)) yield warning(message);
-  for (const one of await ownDataOf(context, keepingTasks(admitted)))
-    yield warning(`the next deployment starts without ${ownDataText(one)}; ${adviceFor(admitted, one)}`);
+  for (const message of await strandedMigrations(admitted, scene.found)) yield warning(message);
+  for (const one of present)
+    yield warning(
+      `the next deployment starts without ${ownDataText(one)}; ${ownDataAdvice(one, scene)}`,
+    );
 }
 
 /** Warns of the databases that a migration has written in its own container, where the server can't see them. */
-async function strandedMigrations(admitted: Admitted): Promise<string[]> {
+async function strandedMigrations(admitted: Admitted, others: readonly OwnData[]): Promise<string[]> {
   const { name: owner, services } = admitted.deployment.project;
   const tasks = lastingTasks(admitted.context, owner).filter(({ serviceName }) => {
     const server = services[settingsOwnerOf(services[serviceName]) ?? ''];
     return server?.depends_on?.[serviceName]?.condition === 'service_completed_successfully';
   });
-  return (await ownDataOf(admitted.context, tasks)).filter(isOwnDatabase).map((one) => {
+  const databases = (await ownDataOf(admitted.context, tasks)).filter(isOwnDatabase);
+  const scene = sceneOf(admitted, [...databases, ...others]);
+  return databases.map((one) => {
     // The server may lack the directory, and only a build creates it with the right owner.
     const isBuilt =
       one.form === 'directory' && services[one.serviceName]?.build?.dockerfile_inline !== undefined;
-    const command = optionCommand(
-      { owner, isUpload: isUploaded(admitted) },
-      `--volume ${shellWord(one.path)}`,
-    );
-    const fix = isBuilt ? `to share it: ${command}` : adviceFor(admitted, one);
+    const command = volumesCommand(one, scene, { needsBuild: true });
+    const fix = isBuilt ? `to share it: ${command}` : ownDataAdvice(one, scene);
     return `the migration has written ${ownDataText(one)}, so the server lacks its tables; ${fix}`;
   });
 }

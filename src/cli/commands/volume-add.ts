@@ -5,10 +5,10 @@ import { editOverride } from './override.ts';
 
 export const volumeAddCommand: Definition = defineCommand(
   'volume add',
-  async ({ args: [path = ''], options }, context) =>
+  async ({ args: paths, options }, context) =>
     editOverride(context, await applicationOf(context, options), {
       kind: 'add-volume',
-      path,
+      paths,
       service: text(options['service']) ?? undefined,
     }),
   (command) =>
@@ -16,6 +16,6 @@ export const volumeAddCommand: Definition = defineCommand(
       .description(
         "Turn a directory of an application's container into a volume, with its files and its owner",
       )
-      .argument('<path>', 'The directory in the container, such as /app/uploads')
+      .argument('<path...>', 'The directories in the container, such as /app/uploads')
       .option('--service <name>', 'The service that writes there (default: the one that is built)'),
 );

@@ -9,17 +9,19 @@ import type { Facts, Finding } from './finding.ts';
 /** Data that a container with a generated compose file has written outside of its volumes. */
 export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Facts): Iterable<Finding> {
   const reported = [...reports.values()].flatMap(({ ownData = [] }) => ownData);
-  for (const one of [...reported, ...fresh.filter(({ isKept }) => isKept)]) {
+  // A report can be a few seconds older than the deployment that has added the volume.
+  const all = [...reported, ...fresh.filter(({ isKept }) => isKept)].filter((one) =>
+    servicesOfProject(view, one.projectName)
+      .filter(({ name }) => name === one.serviceName)
+      .flatMap(({ id }) => tasksOfService(view, id))
+      .some((task) => task.containerId === one.containerId && task.desired !== 'removed'),
+  );
+  for (const one of all) {
     const { projectName, serviceName, path } = one;
-    const service = servicesOfProject(view, projectName).find(({ name }) => name === serviceName);
-    // A report can be a few seconds older than the deployment that has added the volume.
-    if (
-      service === undefined ||
-      !tasksOfService(view, service.id).some(
-        (task) => task.containerId === one.containerId && task.desired !== 'removed',
-      )
-    )
-      continue;
+    const found = all.filter((other) => other.projectName === projectName);
+    const services = Object.fromEntries(
+      servicesOfProject(view, projectName).map(({ name, spec }) => [name, spec]),
+    );
     const isUpload = isLastUploaded(recordOf(view, runRecords, projectName)?.value);
     yield {
       kind: 'data-outside-volume',
@@ -30,7 +32,7 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
       projectName,
       cause: `${serviceName} has written data to ${path}, which no backup has, and which its next container will lack`,
       detail: ownDataText(one),
-      fix: ownDataAdvice(one, { service: service.spec, isUpload }),
+      fix: ownDataAdvice(one, { found, services, isUpload }),
     };
   }
 }

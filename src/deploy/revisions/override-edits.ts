@@ -31,8 +31,13 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
     const client = edit.service ?? clientIn(running.project, present.projectName);
     return { text: withDatabase(databaseFor({ kind: edit.database }, [client], running), running) };
   }
-  if (edit.kind === 'add-volume')
-    return { text: withVolume(edit, { ...present, project: await present.loadRunning() }) };
+  if (edit.kind === 'add-volume') {
+    const project = await present.loadRunning();
+    let { text } = present;
+    for (const path of new Set(edit.paths))
+      text = withVolume({ path, service: edit.service }, { ...present, text, project });
+    return { text };
+  }
   const { projectName } = present;
   if (edit.kind === 'remove-database') {
     const text = withoutDatabase(present.text, edit.database);

@@ -38,20 +38,58 @@ export function ownDataText({ path, example, containerName }: OwnData): string {
   return `${path}${example === path ? '' : ` (with ${example})`} in ${containerName}, outside of any volume`;
 }
 
-/** Says how the data gets into a volume. Only a generated Dockerfile can link a single file. */
-export function ownDataAdvice(
-  { path, form, projectName, serviceName }: OwnData,
-  { service, isUpload }: { readonly service?: Service | undefined; readonly isUpload?: boolean } = {},
-): string {
-  const add = (dir: string): string =>
-    `flotilla volume add ${shellWord(dir)} -p ${projectName} --service ${settingsOwnerOf(service) ?? serviceName}`;
-  if (form === 'directory') return `to turn it into a volume with its present files: ${add(path)}`;
+/** What is known about the application that has written some data. */
+export type OwnDataScene = {
+  /** All of its data outside volumes. */
+  readonly found: readonly OwnData[];
+  readonly services?: Readonly<Record<string, Service>>;
+  readonly isUpload?: boolean;
+};
+
+/** Says how the data gets into a volume. `isGone`: its container is removed, so a new volume won't get the files. */
+export function ownDataAdvice(data: OwnData, scene: OwnDataScene, { isGone = false } = {}): string {
+  const command = volumesCommand(data, scene);
+  if (fitsVolume(data, scene))
+    return `${isGone ? 'first run' : 'to move the present files into volumes'}: ${command}`;
+  return (
+    'a volume there would hide the code, so ' +
+    (command === null ? '' : `first give the other paths volumes (${command}), then `) +
+    `let the program write to /data, and run: ${addCommand(['/data'], data, scene)}`
+  );
+}
+
+/**
+ * One command for all paths of a service and its workers, because it replaces their containers, and the new ones lack
+ * the files of any path that is left out. null: no path can get a volume.
+ */
+export function volumesCommand(
+  data: OwnData,
+  scene: OwnDataScene,
+  { needsBuild = false } = {},
+): string | null {
+  const all = [data, ...scene.found].filter(
+    (one) => serverOf(one, scene) === serverOf(data, scene) && fitsVolume(one, scene),
+  );
+  if (all.length === 0) return null;
+  const words = [...new Set(all.map((one) => one.path))].sort().map((one) => shellWord(one));
+  if (!needsBuild && all.every((one) => one.form === 'directory')) return addCommand(words, data, scene);
+  const flags = words.map((one) => `--volume ${one}`).join(' ');
+  return optionCommand({ isUpload: scene.isUpload, owner: data.projectName }, flags);
+}
+
+function addCommand(words: readonly string[], data: OwnData, scene: OwnDataScene): string {
+  return `flotilla volume add ${words.join(' ')} -p ${data.projectName} --service ${serverOf(data, scene)}`;
+}
+
+function serverOf({ serviceName }: OwnData, { services }: OwnDataScene): string {
+  return settingsOwnerOf(services?.[serviceName]) ?? serviceName;
+}
+
+/** Only a generated Dockerfile can link a single file. */
+function fitsVolume({ path, form, serviceName }: OwnData, { services }: OwnDataScene): boolean {
+  if (form !== 'file') return form === 'directory';
+  const service = services?.[serviceName];
   // A program that replaces its file instead of writing to it also replaces the link.
   const wasLinked = service?.volumes?.some((one) => one.target === path + linkedSuffix) === true;
-  if (form === 'file' && !wasLinked && service?.build?.dockerfile_inline !== undefined)
-    return (
-      'to move it into a volume: ' +
-      optionCommand({ isUpload, owner: projectName }, `--volume ${shellWord(path)}`)
-    );
-  return `a volume there would hide the code, so let the program write to /data, and run: ${add('/data')}`;
+  return !wasLinked && service?.build?.dockerfile_inline !== undefined;
 }

@@ -48,7 +48,7 @@ export const overrideEdit = variants('kind', {
     database: oneOf(...databaseKinds),
     service: optional(text),
   }),
-  'add-volume': object({ kind: oneOf('add-volume'), path: text, service: optional(text) }),
+  'add-volume': object({ kind: oneOf('add-volume'), paths: listOf(text), service: optional(text) }),
   'remove-route': object({ kind: oneOf('remove-route'), host: text }),
   'remove-database': object({ kind: oneOf('remove-database'), database: oneOf(...databaseKinds) }),
 });

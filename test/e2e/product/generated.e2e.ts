@@ -67,8 +67,10 @@ test('a deployment saves that data, and a new volume takes the present files wit
     (name) => new RegExp(`put-back (\\S+${name}\\S+);`).exec(output)[1],
   );
   expect(await ok(`run --rm -v ${rows}:/kept busybox ls /kept`)).toBe('rows.db\n');
-  await inWeb('mkdir uploads; echo second >uploads/a');
-  await ok('volume add /app/uploads -p notes');
+  await inWeb('mkdir uploads thumbs; echo second | tee uploads/a thumbs/a.png');
+  const { stdout } = await world.run(['status', 'notes']);
+  await ok(/present files into volumes: flotilla (.*)/.exec(stdout)[1]);
+  expect(await inWeb('echo $(cat uploads/a thumbs/a.png)')).toBe('second second');
   change('three');
   await ok('deploy -p notes');
   expect(await inWeb('echo $(cat uploads/a) $(stat -c %u uploads)')).toBe('second 7');
