@@ -10,23 +10,34 @@ const drivers = {
   MongoDB: /"mongo(?:db|ose)"|pymongo|mongoengine|(?:^|")motor\b/im,
 };
 
-/** Warns of a driver whose server no variable names. */
+const notForProduction = /DEV|LOCAL|TEST/;
+
+/** Warns of a driver whose server no variable names, or only one that the code doesn't read. */
 export function missingDatabases(folder: Folder, options: RecipeOptions): string[] {
   const { variables = [], suggest } = options;
   const lists = ['package.json', 'requirements.txt', 'pyproject.toml', 'Pipfile', 'prisma/schema.prisma']
     .map((one) => (folder.text(one) ?? '').replace(/^\s*#.*|"keywords"[^\]]*/gm, ''))
     .join('\n');
   const given = [...variables, ...wantedDatabases(options).map((one) => one.kind)];
-  const urls = variablesReadIn(folder).flatMap(({ name }) =>
-    /UR[LI]$|CONNECTION/.test(name) ? name : [],
-  );
+  const read = variablesReadIn(folder).map((one) => one.name);
+  const rank = (name: string): number => Number(notForProduction.test(name));
+  const urls = read.filter((one) => /UR[LI]$|CONNECTION/.test(one)).sort((a, b) => rank(a) - rank(b));
   return Object.entries(drivers).flatMap(([kind, pattern]) => {
     const names =
-      { redis: /redis/i, MongoDB: /mongo|atlas|database|^DB|^CONNECTION/i }[kind] ??
-      /database|postgres|mysql|mariadb|^DB|^PG|^CONNECTION/i;
-    if (!pattern.test(lists) || given.some((one) => names.test(one))) return [];
+      { redis: /redis/i, MongoDB: /mongo|atlas|database|^DB|_DB_UR|^CONNECTION/i }[kind] ??
+      /database|postgres|mysql|mariadb|^DB|_DB_UR|^PG|^CONNECTION/i;
+    if (!pattern.test(lists)) return [];
     const own = urls.filter((one) => names.test(one));
     const isUsual = own.length === 0 || own.some((one) => /^(?:DATABASE|REDIS)_URL$/.test(one));
+    const added = wantedDatabases(options).filter((one) => one.kind === kind);
+    const set = [...variables, ...added.map((one) => one.variable)];
+    const unset = own.find((one) => /UR[LI]$|STRING$/.test(one) && !notForProduction.test(one));
+    if (added.length > 0 && !isUsual && unset !== undefined && !own.some((one) => set.includes(one)))
+      return (
+        `the code reads ${unset}, which has no value. To give it the URL of the added database: ` +
+        suggest(`--with ${kind}:${unset}`)
+      );
+    if (given.some((one) => names.test(one))) return [];
     const fix =
       kind === 'MongoDB'
         ? `add it to the override file or use a hosted one, and store ${own[0] ?? 'its URL'} with flotilla env set`

@@ -12,6 +12,17 @@ export function databaseFiles({ kind, variable }: WantedDatabase, clients: reado
   ];
 }
 
+/** The compose files that give services the URL of a database in one more variable. */
+export function variableFiles(
+  kind: DatabaseKind,
+  variable: string,
+  clients: readonly string[],
+): string[] {
+  return clients.map(
+    (one) => `services:\n  ${keyOf(one)}:\n    environment:\n      ${variable}: ${urls[kind]}\n`,
+  );
+}
+
 const urls: Readonly<Record<DatabaseKind, string>> = {
   postgres: 'postgresql://app:${DB_PASSWORD:?}@db:5432/app',
   mariadb: 'mysql://app:${DB_PASSWORD:?}@db:3306/app',

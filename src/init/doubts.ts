@@ -101,9 +101,14 @@ function unusedContainerfile(folder: Folder): string[] {
 /** Warns of a script that creates the database. It may also empty it, so it is not suggested for each update. */
 function setupScripts(folder: Folder, { suggest }: RecipeOptions): string[] {
   const files = folder.names('.').filter((one) => /\.(?:py|[cm]?[jt]s|sh|sql)$/.test(one));
+  const createsTables = (one: string): boolean =>
+    sourcesIn(folder).some(
+      ({ path, text }) =>
+        (scriptsOf(folder)[one] ?? one).includes(path) && /\bcreate table\b/i.test(text),
+    );
   const name = [...Object.keys(scriptsOf(folder)), ...files].find(
     (one) =>
-      /setup|init|create/i.test(one) &&
+      (/setup|init|create/i.test(one) || (/seed|populate/i.test(one) && createsTables(one))) &&
       /(?:db|database|tables)(?![a-z])/i.test(one) &&
       !/test/i.test(one),
   );
@@ -133,7 +138,7 @@ function ungeneratedClient(
   ];
 }
 
-function scriptsOf(folder: Folder): Readonly<Record<string, string>> {
+export function scriptsOf(folder: Folder): Readonly<Record<string, string>> {
   const manifest = parseJson(folder.text('package.json') ?? '');
   return isRecord(manifest) ? textMapIn(manifest, 'scripts') : {};
 }

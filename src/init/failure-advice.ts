@@ -1,3 +1,4 @@
+import { isAppError } from '../base/app-error.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { firstOf } from '../base/units.ts';
 import { appOptionsProblem } from '../model/app-options.ts';
@@ -11,19 +12,34 @@ const deniedPath = /permission denied(?:, (?:mkdir|open)|:) '([^']+)'/i;
 /** The words of PostgreSQL's and MySQL's clients. */
 const refusedTls =
   /server does not support (?:SSL|secure)|rejected SSL upgrade|self[- ]signed certificate/i;
+/** The words of Node.js and Python. */
+const missingModule = /Cannot find (?:module|package)|MODULE_NOT_FOUND|ModuleNotFoundError/;
 
 /** The options that may correct a generated application. `failure` quotes its output. */
-export function failureAdvice(failure: string, suggest: GenerateOptions['suggest']): string[] {
+export function failureAdvice(
+  failure: string,
+  { suggest, migrateCommand = 'none' }: GenerateOptions,
+): string[] {
   const advice: string[] = [];
   if (missingTable.test(failure))
     advice.push(
-      'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
-        `${suggest('--migrate-command COMMAND')}; a SQLite file also needs --volume`,
+      migrateCommand !== 'none'
+        ? 'the database lacks a table, although a migration is set. Check that it creates the table, and in the ' +
+            `server's database. They only share a SQLite file in a volume: ${suggest('--volume PATH')}`
+        : 'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
+            `${suggest('--migrate-command COMMAND')}; a SQLite file also needs --volume`,
     );
   if (refusedTls.test(failure))
     advice.push(
       'the application demands TLS, or a certificate that its server lacks. An added database is only on the ' +
-        "application's own network, so turn `ssl` off in the settings of that connection",
+        "application's own network, so turn `ssl` off in the settings of that connection. For node-postgres, " +
+        'it is enough to append ?sslmode=disable to the URL of an added database in the override file',
+    );
+  if (missingModule.test(failure))
+    advice.push(
+      "a module is missing. If it is a package, list it in the project's dependencies, and not only in those " +
+        'for development. If it is a file of the project, check its import and the build, or start the server ' +
+        `in another way: ${suggest('--start-command COMMAND')}`,
     );
   const dir = deniedPath.exec(failure)?.[1]?.replace(/(?:^|\/)[^/]+\.\w+$/, '');
   if (dir && !/^\/(?:etc|usr|var|app)$/.test(dir) && appOptionsProblem({ volumes: [dir] }) === null)
@@ -34,6 +50,16 @@ export function failureAdvice(failure: string, suggest: GenerateOptions['suggest
   return [
     `if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`,
     `if the server needs other arguments, such as the host 0.0.0.0: ${suggest('--start-command COMMAND')}`,
+  ];
+}
+
+/** For a generated application whose build has failed in the repository's own Dockerfile. */
+export function buildAdvice(error: unknown, { services }: Project): string[] {
+  const isOfStep = isAppError(error, 'ENGINE_BUILD_FILES') || isAppError(error, 'ENGINE_BUILD_RUN');
+  if (!isOfStep || services['web']?.build?.dockerfile_inline !== undefined) return [];
+  return [
+    "the build uses the repository's own Dockerfile. If you remove or rename that file, " +
+      'Flotilla generates one for Node.js, Python or a static site',
   ];
 }
 

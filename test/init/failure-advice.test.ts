@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { failureAdvice, unusedVariablesAdvice } from '../../src/init/failure-advice.ts';
+import { AppError } from '../../src/base/app-error.ts';
+import { buildAdvice, failureAdvice, unusedVariablesAdvice } from '../../src/init/failure-advice.ts';
 
 const general = ['--port PORT', '--start-command COMMAND'];
 
@@ -12,8 +13,10 @@ test.for([
   ["EACCES: permission denied, open '/etc/app.conf'", general],
   ["EACCES: permission denied, open '/a.db'", general],
   ["ENOENT: no such file or directory, open '/app/dist/index.html'", general],
+  ["Error: Cannot find module 'webpack'", ['--start-command COMMAND']],
+  ["ModuleNotFoundError: No module named 'a'", ['--start-command COMMAND']],
 ] as const)('%s suggests %j', ([failure, flags]) => {
-  const advice = failureAdvice(failure, (one) => `<${one}>`);
+  const advice = failureAdvice(failure, { suggest: (one) => `<${one}>` });
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
 });
 
@@ -26,7 +29,20 @@ test('a stored variable that reaches no service is named, without its value', ()
 });
 
 test('a refused TLS connection is not blamed on the port', () => {
-  expect(failureAdvice('Error: The server does not support SSL connections', String)).toEqual([
-    expect.stringContaining('turn `ssl` off'),
-  ]);
+  expect(
+    failureAdvice('Error: The server does not support SSL connections', { suggest: String }),
+  ).toEqual([expect.stringMatching(/turn `ssl` off.*sslmode=disable/)]);
+});
+
+test('a migration that is set is not asked for', () => {
+  const [advice] = failureAdvice('no such table: a', { suggest: String, migrateCommand: 'up' });
+  expect(advice).toMatch(/^(?!.*--migrate-command).*--volume PATH/);
+});
+
+test("only a failed step of the repository's Dockerfile suggests a generated one", () => {
+  const advice = (code, build) =>
+    buildAdvice(new AppError({ code, message: 'a' }), { services: { web: { build } } });
+  expect(advice('ENGINE_BUILD_FILES', {})).toEqual([expect.stringContaining('remove or rename')]);
+  expect(advice('ENGINE_BUILD_RUN', { dockerfile_inline: 'FROM a' })).toEqual([]);
+  expect(advice('WIRE_LOST', {})).toEqual([]);
 });

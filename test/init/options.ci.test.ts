@@ -9,9 +9,11 @@ import { withComposeFile } from '../../src/deploy/commit/commit-files.ts';
 import { lastOf } from '../../src/deploy/events.ts';
 import { addToOverrideFile } from '../../src/deploy/revisions/change-override.ts';
 import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
+import { sourceFolder } from '../../src/deploy/source-folder.ts';
 import { isForDevelopment } from '../../src/init/command.ts';
 import { databaseFiles } from '../../src/init/databases.ts';
 import { generate } from '../../src/init/generate.ts';
+import { unrunMigrations } from '../../src/init/unrun-migrations.ts';
 import { appOptionsProblem, mergedAppOptions } from '../../src/model/app-options.ts';
 import { serverFilesIn } from '../../src/model/data/database-server.ts';
 import { withAdditions } from '../../src/spec/print/add-to-file.ts';
@@ -430,3 +432,56 @@ test('an added PostgreSQL offers TLS, and is still known as the server of its fi
   expect(db.command.at(-1)).toMatch(/--ssl=on[^]*postgres "\$@"/);
   expect(serverFilesIn(db, db.volumes[0], 'shop')).toBe('postgres db-data');
 });
+
+test('the variable that the code reads is suggested, and an added database can still get it', async () => {
+  const files = {
+    'package.json': { ...server['package.json'], dependencies: { pg: '8' } },
+    'a.js': 'process.env.DEV_DB_URL || process.env.PROD_DB_URL',
+  };
+  const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
+  for (const options of [{}, { databases: ['postgres'] }, { override }])
+    expect((await run(files, options)).warnings).toContain('--with postgres:PROD_DB_URL');
+  const { services, warnings } = await run(files, { override, databases: ['postgres:PROD_DB_URL'] });
+  expect([services.web.environment.PROD_DB_URL, warnings]).toEqual([
+    expect.stringContaining('@db:'),
+    '',
+  ]);
+});
+
+test('a script for seeding is only named if it creates tables', async () => {
+  const files = { 'package.json': { scripts: { start: 'node a', 'seed-db': 'node db/fill.js' } } };
+  expect((await run({ ...files, 'db/fill.js': 'CREATE TABLE a' })).warnings).toContain('seed-db seems');
+  expect((await run({ ...files, 'db/fill.js': 'INSERT INTO a' })).warnings).toBe('');
+});
+
+test('--file none does not deny that there is a compose file', async () => {
+  await expect(run(laptop, { file: ['none'] })).rejects.toThrow(/^no compose file can be generated/);
+});
+
+test.for([
+  [true, 'api', 'command: uvicorn a:app', 'RUN pip install --upgrade pip', {}],
+  [true, '.', '', 'COPY migrations .', {}],
+  [false, 'api', '', '', { migrateCommand: 'none' }],
+  [false, 'api', 'command: [alembic, upgrade, head]', '', {}],
+  [false, 'api', 'command: /start', '', {}],
+  [false, 'api', '', 'ENTRYPOINT ["./run.sh"]', {}],
+  [false, 'api', '', 'CMD ["npm", "start"]', {}],
+] as const)(
+  'own compose file, warning of migrations: %s for %s, %j, %j, %j',
+  async ([isWarned, dir, keys, step, options]) => {
+    const files = {
+      'compose.yaml': `services: {web: {build: ${dir}, ${keys}}}`,
+      [`${dir}/Dockerfile`]: `FROM a\n${step}`,
+      [`${dir}/alembic.ini`]: '',
+      [`${dir}/package.json`]: { scripts: { prestart: 'alembic upgrade head' } },
+    };
+    const { services, cwd, warnings } = await run(files, options);
+    const checkout = { top: sourceFolder(cwd), topDir: cwd };
+    expect(warnings).toBe('');
+    expect(
+      unrunMigrations({ name: 'shop', services }, checkout, { ...options, suggest: String }),
+    ).toEqual(
+      isWarned ? [expect.stringContaining('flotilla exec -p shop web alembic upgrade head;')] : [],
+    );
+  },
+);

@@ -1,6 +1,7 @@
 import { listRevisions } from '../../api/projects.ts';
 import { isAppError, messageOf } from '../../base/app-error.ts';
-import { failureAdvice, unusedVariablesAdvice } from '../../init/failure-advice.ts';
+import { buildAdvice, failureAdvice, unusedVariablesAdvice } from '../../init/failure-advice.ts';
+import { unrunMigrations } from '../../init/unrun-migrations.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
 import { databasesInMemory } from '../../model/data/database-server.ts';
@@ -15,6 +16,7 @@ import { pushWithLogin } from '../images.ts';
 import type { LoadedProject, ProjectSource } from '../load-project.ts';
 import { type Generating, loadGenerating } from '../revisions/generated-variables.ts';
 import { overrideOf } from '../revisions/open-source.ts';
+import { sourceFolder } from '../source-folder.ts';
 import { Candidates } from './candidates.ts';
 import { withComposeFile } from './commit-files.ts';
 import { withIsolatedOverride } from './isolated-override.ts';
@@ -95,9 +97,16 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     access.signal?.throwIfAborted();
   } catch (error) {
     await candidates.remove();
+    if (isGenerated(loaded))
+      for (const message of buildAdvice(error, loaded.deployment.project))
+        yield { kind: 'warning', message, isForEnd: true };
     throw access.signal?.aborted === true ? access.signal.reason : error;
   }
   yield* rollOut(job, { loaded: newest, candidates }, { ...access, signal: undefined });
+}
+
+function isGenerated({ source }: LoadedProject): boolean {
+  return source.file?.includes(generatedName) === true;
 }
 
 /** Whether somebody has set a variable. */
@@ -136,7 +145,9 @@ async function* loadCheckout(
 }
 
 /** `owner`: the application that has the settings of the repository. A preview has none of its own. */
-async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, owner: string): Reporting {
+async function* describeFiles(job: CommitJob, loaded: LoadedProject, owner: string): Reporting {
+  const { deployment } = loaded;
+  const suggest = (flags: string): string => optionCommand({ owner, isUpload: job.isUpload }, flags);
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
   for (const text of summaryOf(deployment.project, files)) yield { kind: 'note', text };
   for (const name of databasesInMemory(deployment.project))
@@ -147,6 +158,10 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
         'give it a plain volume',
       isForEnd: true,
     };
+  const checkout = { top: sourceFolder(job.dir), topDir: job.dir };
+  if (!isGenerated(loaded))
+    for (const message of unrunMigrations(deployment.project, checkout, { ...job.options, suggest }))
+      yield { kind: 'warning', message, isForEnd: true };
   if (job.override !== undefined)
     yield {
       kind: 'note',
@@ -155,7 +170,7 @@ async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, own
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined) return;
-  const update = optionCommand({ owner, isUpload: job.isUpload }, `--file ${files[0]}`);
+  const update = suggest(`--file ${files[0]}`);
   if (!files.includes(override))
     yield {
       kind: 'note',
@@ -175,7 +190,15 @@ const containerFailures = [
 ] as const;
 
 async function* rollOut(
-  { projectName: project, commit, pushesImages, trialMs, isUpload, variables }: CommitJob,
+  {
+    projectName: project,
+    commit,
+    pushesImages,
+    trialMs,
+    isUpload,
+    variables,
+    options: given,
+  }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -210,10 +233,9 @@ async function* rollOut(
     if ((await newest()) === before) await candidates.demote();
     if (!containerFailures.some((code) => isAppError(error, code))) throw error;
     const subject = { owner: parentInName(project) ?? project, isUpload };
-    const advice =
-      loaded.source.file?.includes(generatedName) === true
-        ? failureAdvice(messageOf(error), (flags) => optionCommand(subject, flags))
-        : unusedVariablesAdvice(loaded.deployment.project, variables);
+    const advice = isGenerated(loaded)
+      ? failureAdvice(messageOf(error), { ...given, suggest: (flags) => optionCommand(subject, flags) })
+      : unusedVariablesAdvice(loaded.deployment.project, variables);
     for (const message of advice) yield { kind: 'warning', message, isForEnd: true };
     throw error;
   }

@@ -80,7 +80,7 @@ function generated(top: Folder, options: GenerateOptions): Generated {
     if (!isAppError(error, 'CLI_UNKNOWN_PROJECT')) throw error;
     throw new AppError({
       code: 'CLI_NO_COMPOSE_FILE',
-      message: `the commit has no compose file, and none can be generated: ${error.message}`,
+      message: `no compose file can be generated: ${error.message}`,
       hint: error.hint,
     });
   }

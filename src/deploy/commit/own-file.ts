@@ -30,6 +30,7 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
       : built.flatMap((one) => ('profiles' in one ? [] : [one['command']].flat().join(' ')));
   const toGenerate = `to generate a compose file instead: ${options.suggest('--file none')}`;
   const applied = ['volumes', 'databases', ...(options.dir === '.' ? [] : ['dir'])];
+  if (options.migrateCommand === 'none') applied.push('migrateCommand');
   const warnings = [
     ...appOptionRows
       .filter(({ key }) => options[key] !== undefined && !applied.includes(key))

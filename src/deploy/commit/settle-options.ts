@@ -7,6 +7,7 @@ import { databaseFamilyOf } from '../../model/data/database-files.ts';
 import { isLinkedFile } from '../../model/generated-keys.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
+import { databasesIn } from '../../spec/print/edit-databases.ts';
 import { lastOf, type Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { ProjectError } from '../project-error.ts';
@@ -36,7 +37,7 @@ export async function* withSettledOptions(
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
       .deployment;
-    const additions = yield* newDatabases(project, options);
+    const additions = yield* newDatabases(project, source.override ?? '', options);
     for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
       const service = clientIn(project, owner);
       if (project.services[service]?.volumes?.some((one) => one.target === path)) continue;
@@ -59,7 +60,11 @@ export async function* withSettledOptions(
   return { ...source, override: await overrideOf(owner, client) };
 }
 
-async function* newDatabases(project: Project, options: Settling): Reporting<OverrideAddition[]> {
+async function* newDatabases(
+  project: Project,
+  override: string,
+  options: Settling,
+): Reporting<OverrideAddition[]> {
   const additions: OverrideAddition[] = [];
   const clients = ownServices(project);
   for (const wanted of wantedDatabases(options)) {
@@ -68,6 +73,12 @@ async function* newDatabases(project: Project, options: Settling): Reporting<Ove
       Object.entries(project.services).find(
         ([, { image = '' }]) => databaseFamilyOf(image) === databaseFamilyOf(kind),
       ) ?? [];
+    const isUnset = clients.every((one) => project.services[one]?.environment?.[variable] === undefined);
+    if (wanted.variable !== undefined && isUnset && databasesIn(override).includes(kind)) {
+      additions.push({ kind: 'database', database: kind, variable, clients, networks: [], joiners: [] });
+      yield { kind: 'note', text: `The override file gets ${variable} for ${clients.join(', ')}` };
+      continue;
+    }
     if (present !== undefined) {
       yield {
         kind: 'note',

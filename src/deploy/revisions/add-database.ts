@@ -1,11 +1,12 @@
 import { badRequest } from '../../base/bad-request.ts';
-import { databaseFiles } from '../../init/databases.ts';
+import { databaseFiles, variableFiles } from '../../init/databases.ts';
 import type { WantedDatabase } from '../../model/app-options.ts';
 import { settingsOwnerOf } from '../../model/generated-keys.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
+import { databasesIn } from '../../spec/print/edit-databases.ts';
 import { checkServiceNames } from '../load-project.ts';
 
 export type Present = {
@@ -70,7 +71,9 @@ export function withDatabase(added: Addition, { projectName, text, project }: Pr
   const join = (service: string, network: string): string =>
     JSON.stringify({ services: { [service]: { networks: { [network]: {} } } } });
   const edited = withAdditions(text, [
-    ...databaseFiles({ kind, variable }, clients),
+    ...(added.variable !== undefined && databasesIn(text).includes(kind)
+      ? variableFiles(kind, variable, clients)
+      : databaseFiles({ kind, variable }, clients)),
     ...networks.map((one) => join(databaseNames[kind].service, one)),
     ...joiners.map((one) => join(one, 'default')),
   ]);
