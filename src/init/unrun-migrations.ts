@@ -44,7 +44,7 @@ export function unrunMigrations(
   const command = found.command.replace(/^(?!npm |python |flask |alembic )/, 'npx ');
   return [
     `the project has migrations (${found.sign}), but nothing in its compose file is known to run them. ` +
-      `To run them now: flotilla exec -p ${app} ${name} ${command}; for each update, put that before the ` +
-      `command of the service; to end this warning: ${suggest('--migrate-command none')}`,
+      `To run them now: flotilla exec -p ${app} ${name} ${command}; for each update, give them a service ` +
+      `(docs/guide/databases.md); to end this warning: ${suggest('--migrate-command none')}`,
   ];
 }
