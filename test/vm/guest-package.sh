@@ -1,6 +1,8 @@
 # The checks of the Debian package, which guest.sh sources: its life under systemd and AppArmor, beside ufw and Docker.
 
-install_package() { DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --reinstall /flotilla/flotilla_*.deb; }
+install_package() {  # install_package [DIRECTORY]
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --reinstall "${1:-/flotilla}"/flotilla_*.deb
+}
 as_user() { runuser -u "$1" -- env -i PATH=/usr/local/bin:/usr/bin:/bin "${@:2}"; }
 says() {  # says TEXT COMMAND…: whatever its exit code
   local out
@@ -92,6 +94,30 @@ package() {
   check 'the package is purged' apt-get purge -y -qq flotilla
   check 'nothing is left' leaves_nothing
   check 'but the volume' grep -rlq 'before the upgrade' /var/lib/flotilla/engine/volumes
+}
+
+runs_package() {  # runs_package DIRECTORY: the daemon has the version of the package there
+  says "$(dpkg-deb -f "$1"/flotilla_*.deb Version)" flotilla version --format '{{.Server.Version}}'
+}
+deploy_second() { COMPOSE_FILE=${COMPOSE_FILE:-compose.yaml}:second.yaml compose $full up -d --wait; }
+web_has_release() { [ "$(compose $full exec -T web sh -c 'echo "release $RELEASE"')" = "release $1" ]; }
+
+upgrade() {
+  check 'the former package installs' install_package /flotilla/former
+  check 'its daemon runs' runs_package /flotilla/former
+  check 'fullstack: up --wait' compose $full up -d --wait
+  check 'fullstack: the site accepts a note' until_true 10 posts_note 'before the upgrade'
+  local pids; pids=$(container_pids)
+  check 'the upgrade under load replaces only the daemon' changes_only_the_daemon "$pids" under_load install_package
+  check 'the new daemon runs' runs_package /flotilla
+  check 'doctor finds no problems' flotilla doctor
+  check 'fullstack: the same file again' compose $full up -d --wait
+  check 'that replaces no container' all_the_same "$pids"
+  check 'an update loses no request' under_load deploy_second
+  check 'the second version runs' web_has_release 2
+  check 'a rollback loses no request' under_load compose $full rollback
+  check 'the first version runs' web_has_release ''
+  check 'the note is still there' until_true 20 containers_talk 'before the upgrade'
 }
 
 # With cgroup_disable=memory, as on Raspberry Pi OS.

@@ -74,7 +74,7 @@ start_service() {
 case $job in
   service | after-reboot) ;; # only what a new user does
   throughput) ;; # nothing else may use the CPU
-  package | setup | tutorial | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
+  package | upgrade | setup | tutorial | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
   watchdog) begin; move_data; start_service ;;
   *) begin; start_service ;;
 esac
@@ -84,6 +84,7 @@ case $job in
   shutdown) shutdown_in_cluster ;;
   watchdog) watchdog ;;
   package) package ;;
+  upgrade) upgrade ;;
   setup) from_laptop ;;
   tutorial) tutorial ;;
   rootless) rootless ;;

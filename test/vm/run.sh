@@ -5,6 +5,7 @@
 #   VM_ACCEL (kvm if /dev/kvm works, otherwise tcg)   VM_MEMORY (4G)   VM_CPUS (2)   VM_SUITE (trixie)
 #   VM_ARCH (amd64): with arm64, the checks are `basics native encrypted` by default
 #   VM_DIR (/var/cache/flotilla/vm)   VM_LIMIT: seconds for each boot (14400)
+#   RELEASE (1640a609): the commit whose package `upgrade` begins with
 #   VM_TESTS: words for vitest instead of a suite's directory, such as files or `test/e2e/product --shard=1/2`
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -18,7 +19,7 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package setup tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
+    all='package upgrade setup tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
@@ -89,9 +90,15 @@ cp -a "$images/registry" "$images"/*.stamp "$work/flotilla/demo-images/"
 # The images contain this machine's certificates, and are built again where those are different.
 cp /etc/ssl/certs/ca-certificates.crt "$work/flotilla/" 2>/dev/null || true
 rm -f "$work/flotilla/demo-images/registry/pid" "$work/flotilla/demo-images/registry/log"
-if [[ " ${checks[*]} " =~ \ (package|tutorial|rootless|lima|basics)\  ]]; then
+if [[ " ${checks[*]} " =~ \ (package|upgrade|tutorial|rootless|lima|basics)\  ]]; then
   "$(packaging/find-node.sh)" build/share.ts
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 packaging/build.sh "$work/flotilla" "$arch" >/dev/null
+fi
+if [[ " ${checks[*]} " == *" upgrade "* ]]; then
+  release=${RELEASE:-1640a609}
+  program=$(scripts/build-release.sh "$release")
+  git archive "$release" docs | tar -x -C "${program%/bin/*}"
+  PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 "${program%/bin/*}/packaging/build.sh" "$work/flotilla/former" "$arch" >/dev/null
 fi
 if [[ " $* " == *" throughput "* ]]; then
   scripts/need.sh iperf3=iperf3
@@ -181,6 +188,7 @@ for check in "${checks[@]}"; do
   cp --sparse=always "$disk" "$work/root.ext4" # each group starts with a new machine
   case $check in
     package) session 'the Debian package' package ;;
+    upgrade) session "an upgrade from a release's package" upgrade ;;
     setup) session 'setup and deploy from a laptop' setup ;;
     tutorial) session 'the tutorial' tutorial ;;
     rootless) session 'without root' rootless ;;
