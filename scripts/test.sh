@@ -13,7 +13,8 @@ export COUNTS
 background=
 trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$COUNTS"' EXIT
 touch "$COUNTS"/{all-failures,all-skipped,all-durations,parts}
-rm -rf .cache/test-logs
+# In the release check, the simulations follow other tests, whose logs have to stay.
+[ "$*" = simulations ] || rm -rf .cache/test-logs
 mkdir -p .cache
 [ -t 1 ] && export FORCE_COLOR=1
 

@@ -43,18 +43,19 @@ console.log(`${wanted.length - due.length} of ${wanted.length} steps have alread
 const logs = join('.cache', 'release-check');
 mkdirSync(join(root, logs), { recursive: true });
 const steps = due.filter((name) => commands.has(name));
-for (const name of steps.filter((one) => labOf(one) === undefined)) await runStep(name);
+if (steps.includes('check')) await runStep('check');
 await runFiles(['vitest', 'run', '--reporter=dot', '--reporter=./test/suites/reporter.ts'], unitFiles());
 await runFiles(['scripts/e2e.sh'], e2eFiles());
-// Most labs wait most of the time, so two run at once.
+// Most labs wait most of the time, so two run at once, and the simulations use the time that they leave.
 const together = steps
   .filter((name) => labOf(name) !== undefined && labOf(name).isAlone !== true)
   .values();
-await Promise.all(
-  [1, 2].map(async () => {
+await Promise.all([
+  ...(steps.includes('simulations') ? [runStep('simulations')] : []),
+  ...[1, 2].map(async () => {
     for (const name of together) await runStep(name);
   }),
-);
+]);
 for (const name of steps.filter((one) => labOf(one)?.isAlone === true)) await runStep(name);
 
 const runs = lastRuns();
