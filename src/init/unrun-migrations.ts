@@ -1,3 +1,4 @@
+import { isWithin } from '../base/absolute-path.ts';
 import type { Project } from '../model/project.ts';
 import { migrationsIn, scriptsOf } from './doubts.ts';
 import { withCalledScripts } from './node-project.ts';
@@ -17,7 +18,7 @@ export function unrunMigrations(
   if (migrateCommand === 'none' || /migrat|initdb\.d/i.test(JSON.stringify(services))) return [];
   const all = Object.entries(services).map(([name, service]) => {
     const { context = '', dockerfile = 'Dockerfile', dockerfile_inline: inline } = service.build ?? {};
-    const folder = `${context}/`.startsWith(`${topDir}/`)
+    const folder = isWithin(topDir, context)
       ? folderBelow(top, `./${context.slice(topDir.length + 1) || '.'}`)
       : null;
     const steps = (inline ?? folder?.text(dockerfile) ?? '').replaceAll('\\\n', ' ');
