@@ -4,11 +4,11 @@ import { badRequest } from '../../base/bad-request.ts';
 import { waitUntil } from '../../base/wait-until.ts';
 import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
 import {
+  type AppWithData,
   isOwnDatabase,
   type OwnData,
   ownDataAdvice,
   ownDataLabels,
-  type OwnDataScene,
   ownDataText,
   savedCopiesMax,
   volumesCommand,
@@ -90,7 +90,7 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: reado
     .filter((one) => one.ownerName === project.name && one.desired === 'present' && isOldCopy(one))
     .filter((one) => one.labels[ownDataLabels.path] === data.path);
   if (copies.length < savedCopiesMax) return;
-  const advice = ownDataAdvice(data, sceneOf(admitted, found));
+  const advice = ownDataAdvice(data, appWith(admitted, found));
   throw new AppError({
     code: 'BASE_LIMIT',
     message: `${copies.length} kept volumes have former files of ${data.path}, and this deployment would add another`,
@@ -100,10 +100,10 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: reado
   });
 }
 
-function sceneOf(
+function appWith(
   { context, deployment: { project } }: Admitted,
   found: readonly OwnData[],
-): OwnDataScene {
+): AppWithData {
   const isUpload = isLastUploaded(context.queries.record(runRecords, project.name)?.value);
   return { found, services: project.services, isUpload };
 }
@@ -215,9 +215,9 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     project.services[serviceName]?.volumes?.some(({ target = '' }) => writtenPathOf(target) === path) ===
     true;
   const present = await ownDataOf(context, keepingTasks(admitted));
-  const scene = sceneOf(admitted, [...present, ...kept.filter((one) => !isMounted(one))]);
+  const app = appWith(admitted, [...present, ...kept.filter((one) => !isMounted(one))]);
   for (const one of kept) {
-    const advice = ownDataAdvice(one, scene, { isGone: true });
+    const advice = ownDataAdvice(one, app, { isGone: true });
     yield warning(
       `the new container lacks the files that ${one.containerName} had written to ${one.path}. ` +
         'They are in a kept volume. ' +
@@ -225,11 +225,9 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
         keptAdvice(one.keptAs),
     );
   }
-  for (const message of await strandedMigrations(admitted, scene.found)) yield warning(message);
+  for (const message of await strandedMigrations(admitted, app.found)) yield warning(message);
   for (const one of present)
-    yield warning(
-      `the next deployment starts without ${ownDataText(one)}; ${ownDataAdvice(one, scene)}`,
-    );
+    yield warning(`the next deployment starts without ${ownDataText(one)}; ${ownDataAdvice(one, app)}`);
 }
 
 /** Warns of the databases that a migration has written in its own container, where the server can't see them. */
@@ -240,13 +238,13 @@ async function strandedMigrations(admitted: Admitted, others: readonly OwnData[]
     return server?.depends_on?.[serviceName]?.condition === 'service_completed_successfully';
   });
   const databases = (await ownDataOf(admitted.context, tasks)).filter(isOwnDatabase);
-  const scene = sceneOf(admitted, [...databases, ...others]);
+  const app = appWith(admitted, [...databases, ...others]);
   return databases.map((one) => {
     // The server may lack the directory, and only a build creates it with the right owner.
     const isBuilt =
       one.form === 'directory' && services[one.serviceName]?.build?.dockerfile_inline !== undefined;
-    const command = volumesCommand(one, scene, { needsBuild: true });
-    const fix = isBuilt ? `to share it: ${command}` : ownDataAdvice(one, scene);
+    const command = volumesCommand(one, app, { needsBuild: true });
+    const fix = isBuilt ? `to share it: ${command}` : ownDataAdvice(one, app);
     return `the migration has written ${ownDataText(one)}, so the server lacks its tables; ${fix}`;
   });
 }

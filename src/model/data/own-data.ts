@@ -39,7 +39,7 @@ export function ownDataText({ path, example, containerName }: OwnData): string {
 }
 
 /** What is known about the application that has written some data. */
-export type OwnDataScene = {
+export type AppWithData = {
   /** All of its data outside volumes. */
   readonly found: readonly OwnData[];
   readonly services?: Readonly<Record<string, Service>>;
@@ -47,14 +47,14 @@ export type OwnDataScene = {
 };
 
 /** Says how the data gets into a volume. `isGone`: its container is removed, so a new volume won't get the files. */
-export function ownDataAdvice(data: OwnData, scene: OwnDataScene, { isGone = false } = {}): string {
-  const command = volumesCommand(data, scene);
-  if (fitsVolume(data, scene))
+export function ownDataAdvice(data: OwnData, app: AppWithData, { isGone = false } = {}): string {
+  const command = volumesCommand(data, app);
+  if (fitsVolume(data, app))
     return `${isGone ? 'first run' : 'to move the present files into volumes'}: ${command}`;
   return (
     'a volume there would hide the code, so ' +
     (command === null ? '' : `first give the other paths volumes (${command}), then `) +
-    `let the program write to /data, and run: ${addCommand(['/data'], data, scene)}`
+    `let the program write to /data, and run: ${addCommand(['/data'], data, app)}`
   );
 }
 
@@ -64,29 +64,29 @@ export function ownDataAdvice(data: OwnData, scene: OwnDataScene, { isGone = fal
  */
 export function volumesCommand(
   data: OwnData,
-  scene: OwnDataScene,
+  app: AppWithData,
   { needsBuild = false } = {},
 ): string | null {
-  const all = [data, ...scene.found].filter(
-    (one) => serverOf(one, scene) === serverOf(data, scene) && fitsVolume(one, scene),
+  const all = [data, ...app.found].filter(
+    (one) => serverOf(one, app) === serverOf(data, app) && fitsVolume(one, app),
   );
   if (all.length === 0) return null;
   const words = [...new Set(all.map((one) => one.path))].sort().map((one) => shellWord(one));
-  if (!needsBuild && all.every((one) => one.form === 'directory')) return addCommand(words, data, scene);
+  if (!needsBuild && all.every((one) => one.form === 'directory')) return addCommand(words, data, app);
   const flags = words.map((one) => `--volume ${one}`).join(' ');
-  return optionCommand({ isUpload: scene.isUpload, owner: data.projectName }, flags);
+  return optionCommand({ isUpload: app.isUpload, owner: data.projectName }, flags);
 }
 
-function addCommand(words: readonly string[], data: OwnData, scene: OwnDataScene): string {
-  return `flotilla volume add ${words.join(' ')} -p ${data.projectName} --service ${serverOf(data, scene)}`;
+function addCommand(words: readonly string[], data: OwnData, app: AppWithData): string {
+  return `flotilla volume add ${words.join(' ')} -p ${data.projectName} --service ${serverOf(data, app)}`;
 }
 
-function serverOf({ serviceName }: OwnData, { services }: OwnDataScene): string {
+function serverOf({ serviceName }: OwnData, { services }: AppWithData): string {
   return settingsOwnerOf(services?.[serviceName]) ?? serviceName;
 }
 
 /** Only a generated Dockerfile can link a single file. */
-function fitsVolume({ path, form, serviceName }: OwnData, { services }: OwnDataScene): boolean {
+function fitsVolume({ path, form, serviceName }: OwnData, { services }: AppWithData): boolean {
   if (form !== 'file') return form === 'directory';
   const service = services?.[serviceName];
   // A program that replaces its file instead of writing to it also replaces the link.
