@@ -74,7 +74,8 @@ start_service() {
 case $job in
   service | after-reboot) ;; # only what a new user does
   throughput) ;; # nothing else may use the CPU
-  package | upgrade | setup | tutorial | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
+  package | upgrade | setup | tutorial | rootless | lima | basics)
+    begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
   watchdog) begin; move_data; start_service ;;
   *) begin; start_service ;;
 esac

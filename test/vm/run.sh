@@ -19,7 +19,8 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package upgrade setup tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
+    all='package upgrade setup tutorial rootless lima no-memory systemd watchdog shutdown'
+    all+=' commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
