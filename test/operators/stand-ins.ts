@@ -7,6 +7,7 @@ import { registerHooks } from 'node:module';
 const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/agent\/\S+ \.\.\/os\/(sync-)?files\.ts$/, './memory-files.ts'],
   [/\/src\/(cli\/await-run|wire\/request-body)\.ts node:timers\/promises$/, './memory-files.ts'],
+  [/\/src\/os\/packed-files\.ts node:zlib$/, './instant-zlib.ts'],
   [/\/path-entries\.ts$/, './memory-files.ts'],
   [
     /\/src\/(agent|actions|engine\/volume\/places)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/,
