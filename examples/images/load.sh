@@ -12,7 +12,7 @@ names() {
 
 for name in $(names | sort -u); do
   [[ $name == *:* ]] || name+=:latest
-  # This stand-in has the machine's version of Debian, and examples/patroni needs the packages of the one that it names.
+  # The local Debian image may be another version than an example asks for, so it is not loaded.
   [[ $name != debian:* ]] || continue
   # Other names are stages of a Dockerfile, or images that an example builds.
   curl -fs -o /dev/null "$registry/v2/library/${name%:*}/tags/list" || continue

@@ -1,7 +1,14 @@
 import { shellWord } from '../base/shell-word.ts';
 import { wantedDatabases } from '../model/app-options.ts';
 import { isDatabaseName } from '../model/generated-keys.ts';
-import { type Folder, pathsIn, type RecipeOptions, sourcesIn, variablesReadIn } from './recipe.ts';
+import {
+  execCommand,
+  type Folder,
+  pathsIn,
+  type RecipeOptions,
+  sourcesIn,
+  variablesReadIn,
+} from './recipe.ts';
 
 const drivers = {
   postgres: /"(?:pg|pg-promise|postgres|postgresql)"|\b(?:psycopg|asyncpg)/i,
@@ -94,7 +101,7 @@ const ownDatabase = String.raw`^((create|drop) database|use|\\c|\\connect) `;
 
 /** Warns of a file with tables for an added database. It may also drop them, so it is only loaded by hand. */
 export function unloadedSchema(folder: Folder, options: RecipeOptions): string[] {
-  const { dir = '.', owner, suggest } = options;
+  const { dir = '.', suggest } = options;
   const { kind } = wantedDatabases(options).find((one) => one.kind !== 'redis') ?? {};
   const file = pathsIn(folder).find(
     (one) => one.endsWith('.sql') && /\bcreate table\b/i.test(folder.text(one) ?? ''),
@@ -104,11 +111,10 @@ export function unloadedSchema(folder: Folder, options: RecipeOptions): string[]
   const print = new RegExp(ownDatabase, 'im').test(folder.text(file) ?? '')
     ? `grep -viE '${ownDatabase}'`
     : 'cat';
-  const exec = owner === undefined ? 'flotilla compose exec -T' : `flotilla exec -i -p ${owner}`;
   const client = kind === 'postgres' ? 'psql' : `sh -c 'mariadb -uapp -p"$MARIADB_PASSWORD" app'`;
   return [
     `${path} creates tables, but nothing is known to run it, and an added database starts empty. To load it once: ` +
-      `${print} ${path} | ${exec} db ${client}; ` +
+      `${print} ${path} | ${execCommand(options)} db ${client}; ` +
       `to end this warning: ${suggest('--migrate-command none')}`,
   ];
 }

@@ -11,6 +11,7 @@ import {
 import { isWorkspaceTop } from './node-packages.ts';
 import { withCalledScripts } from './node-project.ts';
 import {
+  execCommand,
   type Folder,
   folderBelow,
   pathsIn,
@@ -53,7 +54,9 @@ export function doubtsOf(
             `${options.suggest(`--migrate-command ${shellWord(found.command)}`)}; ` +
             'if the server runs them itself, give "none"',
         ]),
-    ...(isMigrated || found !== null || schemas.length > 0 ? schemas : setupScripts(folder, options)),
+    ...(isMigrated || found !== null || schemas.length > 0
+      ? schemas
+      : setupScripts(folder, recipe, options)),
     ...missingDatabases(folder, options),
     ...localDatabases(folder),
     ...volatileDatabases(folder, options),
@@ -98,24 +101,35 @@ function unusedContainerfile(folder: Folder): string[] {
     : ['the Containerfile is not used; to build with it, rename it to Dockerfile'];
 }
 
+/** The ending of a file → the program that runs it. */
+const interpreters: Readonly<Record<string, string>> = { py: 'python', sh: 'sh', ts: 'npx tsx' };
+
 /** Warns of a script that creates the database. It may also empty it, so it is not suggested for each update. */
-function setupScripts(folder: Folder, { suggest }: RecipeOptions): string[] {
-  const files = folder.names('.').filter((one) => /\.(?:py|[cm]?[jt]s|sh|sql)$/.test(one));
-  const createsTables = (one: string): boolean =>
-    sourcesIn(folder).some(
-      ({ path, text }) =>
-        (scriptsOf(folder)[one] ?? one).includes(path) && /\bcreate table\b/i.test(text),
+function setupScripts(folder: Folder, { start }: Recipe, options: RecipeOptions): string[] {
+  const scripts = scriptsOf(folder);
+  const sources = sourcesIn(folder);
+  const isImported = (path: string): boolean => {
+    const name = /\w*(?=\.\w+$)/.exec(path)?.[0];
+    const use = new RegExp(String.raw`\b(?:require|import|from)\b.*\b${name}\b`);
+    return sources.some((one) => one.path !== path && use.test(one.text));
+  };
+  const isSetup = (name: string): boolean => {
+    const line = scripts[name] ?? name;
+    if (!/setup|init|create|seed|populate/i.test(name) || /test|__init__/i.test(name)) return false;
+    if (start.includes(line) || (line === name && isImported(name))) return false;
+    return (
+      (!/seed|populate|\//i.test(name) && /(?:db|database|tables)(?![a-z])/i.test(name)) ||
+      sources.some(({ path, text }) => line.includes(path) && /\bcreate(?: table\b|_all\()/i.test(text))
     );
-  const name = [...Object.keys(scriptsOf(folder)), ...files].find(
-    (one) =>
-      (/setup|init|create/i.test(one) || (/seed|populate/i.test(one) && createsTables(one))) &&
-      /(?:db|database|tables)(?![a-z])/i.test(one) &&
-      !/test/i.test(one),
-  );
+  };
+  const files = pathsIn(folder).filter((one) => /\.(?:py|[cm]?[jt]s|sh|sql)$/.test(one));
+  const name = [...Object.keys(scripts), ...files].find(isSetup);
   if (name === undefined) return [];
+  const program = name in scripts ? 'npm run' : (interpreters[name.slice(-2)] ?? 'node');
+  const command = name.endsWith('.sql') ? 'COMMAND' : `${program} ${shellWord(name)}`;
   return [
-    `the script ${name} seems to create the database, but nothing is known to run it. Run it once with ` +
-      `flotilla exec; to end this warning: ${suggest('--migrate-command none')}`,
+    `the script ${name} seems to create the database, but nothing is known to run it. To run it once: ` +
+      `${execCommand(options)} web ${command}; to end this warning: ${options.suggest('--migrate-command none')}`,
   ];
 }
 

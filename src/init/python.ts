@@ -1,5 +1,7 @@
+import { shellWord } from '../base/shell-word.ts';
 import { wantedDatabases } from '../model/app-options.ts';
 import { commandOf, isForDevelopment, portOfCommand, processesOf } from './command.ts';
+import { applicationIn, type PythonApplication, skippedSetup } from './python-application.ts';
 import {
   pipInstall,
   type PythonPackages,
@@ -24,7 +26,10 @@ type Server = Pick<Recipe, 'migrate' | 'volumes' | 'generates' | 'notes' | 'warn
   readonly settings: string;
 };
 
-const gunicorn = 'gunicorn --bind 0.0.0.0:$PORT --workers 2 --threads 4 --access-logfile -';
+const gunicorn = (size: string): string => `gunicorn --bind 0.0.0.0:$PORT ${size} --access-logfile -`;
+const twoProcesses = '--workers 2 --threads 4';
+/** Many small applications keep data or a random key in memory, which a second process would not share. */
+const oneProcess = '--threads 8';
 const uvicorn = "uvicorn --host 0.0.0.0 --port $PORT --forwarded-allow-ips '*'";
 
 /** null: it is no Python project. Errors: CLI_UNKNOWN_PROJECT. */
@@ -102,7 +107,7 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const { isFormer = false } = options;
   const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
   const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
-  const start = own.start ?? `${gunicorn} 'django.core.wsgi:get_wsgi_application()'`;
+  const start = own.start ?? `${gunicorn(twoProcesses)} 'django.core.wsgi:get_wsgi_application()'`;
   const migrate = `${manage} migrate --noinput`;
   const hasOnlyAdmin = /= \[\s*.*admin\.site\.urls\),\s*\]\s*$/.test(
     folder.text(path.replace(/\w+$/, 'urls.py')) ?? '',
@@ -138,15 +143,7 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     }),
     generates: !isFormer || /^SECRET_KEY\s*=\s*['"]/m.test(settings) ? ['DJANGO_SECRET_KEY'] : [],
     volumes: hasSqlServer || !mayUseSqlite(settings) ? [] : ['/data'],
-    warnings: [
-      ...own.warnings,
-      ...(/^MEDIA_ROOT\b/m.test(settings)
-        ? [
-            "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT; " +
-              'if visitors download them, add a view for MEDIA_URL',
-          ]
-        : []),
-    ],
+    warnings: [...own.warnings, ...unservedUploads(settings, options)],
     notes: [
       ...(hasOnlyAdmin
         ? ['DEBUG is off in the container, so a new project only has the page /admin/.']
@@ -156,6 +153,16 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
         : []),
     ],
   };
+}
+
+/** Warns that nothing serves Django's uploads. They may be private, so the user decides. */
+function unservedUploads(settings: string, { owner, variables = [] }: RecipeOptions): string[] {
+  const name = 'DJANGO_PUBLIC_MEDIA';
+  if (!/^MEDIA_ROOT\b/m.test(settings) || variables.includes(name)) return [];
+  return [
+    "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT. If every visitor may " +
+      `download them: flotilla env set ${owner ?? 'APP'} ${name}=1; the value 0 only ends this warning`,
+  ];
 }
 
 /** The database may be set in a file that was not read. Without a volume, each deployment would then empty it. */
@@ -188,7 +195,7 @@ function ownStartOf(
 function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Infinity);
   const packages = pythonPackagesOf(folder, version);
-  const found = applicationIn(folder);
+  const found = applicationIn(folder, packages.listed);
   if (packages.file === undefined) {
     if (found === null) return null;
     throw unknownProject(
@@ -199,7 +206,7 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   // A command for Node.js is meant for the package.json beside it.
   if (/^(?:node|np[mx]|pnpm|yarn) /.test(options.startCommand ?? '')) return null;
   const own = ownStartOf(folder, options);
-  const start = own.start ?? found;
+  const start = own.start ?? (found && startOf(found, options));
   if (start === null)
     throw unknownProject(
       `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
@@ -214,31 +221,14 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
     start,
     path: folder.names('src').length > 0 ? ['/app', '/app/src'] : ['/app'],
     settings: '',
-    warnings: own.warnings,
+    warnings: [...own.warnings, ...skippedSetup(folder, start, options)],
     notes: [],
   };
 }
 
-/** The line that serves an application of WSGI or ASGI, from one of the usual files. */
-function applicationIn(folder: Folder): string | null {
-  const below = (dir: string): string[] =>
-    folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
-  const paths = ['', ...below(''), ...below('src/')].flatMap((dir) =>
-    ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__', 'run', 'index'].map(
-      (one) => `${dir}${one}.py`,
-    ),
-  );
-  for (const path of paths) {
-    const text = folder.text(path) ?? '';
-    const module = path.replace(/^src\/|(?:\/__init__)?\.py$/g, '').replaceAll('/', '.');
-    const [, name, kind] =
-      /^(\w+)(?:: *\w+)? *= *(?:\w+\.)?(Flask|Bottle|FastAPI|Starlette|Quart)\(/m.exec(text) ?? [];
-    const factory = /^def (create_app)\(/m.exec(text)?.[1];
-    if (name !== undefined)
-      return `${kind === 'Flask' || kind === 'Bottle' ? gunicorn : uvicorn} ${module}:${name}`;
-    if (factory !== undefined && text.includes('Flask(')) return `${gunicorn} '${module}:${factory}()'`;
-    if (factory !== undefined && text.includes('FastAPI('))
-      return `${uvicorn} --factory ${module}:${factory}`;
-  }
-  return null;
+/** The line that serves an application. */
+function startOf({ module, name, isAsync }: PythonApplication, { isFormer }: RecipeOptions): string {
+  const target = `${module}:${name}`;
+  if (isAsync) return `${uvicorn} ${name.endsWith('()') ? `--factory ${target.slice(0, -2)}` : target}`;
+  return `${gunicorn(isFormer === true ? twoProcesses : oneProcess)} ${shellWord(target)}`;
 }

@@ -1,4 +1,5 @@
 import { AppError } from '../base/app-error.ts';
+import { derived } from '../base/derived.ts';
 import type { AppOptions } from '../model/app-options.ts';
 
 /** All that the generator knows of a project. Paths are relative to its top, which is `.`. */
@@ -89,18 +90,20 @@ export function pathsIn(folder: Folder, skipped: RegExp = otherPurposes): string
   return found;
 }
 
+type Source = { readonly path: string; readonly text: string };
+
 const sourcesMax = 500;
 
 /** The program's own source files. Comments and the long lines of built files are blanked. */
-export function sourcesIn(folder: Folder): { readonly path: string; readonly text: string }[] {
-  return pathsIn(folder)
+export const sourcesIn: (folder: Folder) => readonly Source[] = derived((folder: Folder) =>
+  pathsIn(folder)
     .filter((one) => /\.(?:[cm]?[jt]s|py|rb)$/.test(one) && !/test|spec\b|\.min\./.test(one))
     .slice(0, sourcesMax)
     .map((path) => ({
       path,
       text: (folder.text(path) ?? '').replace(/^[ \t]*(?:#|\/\/|\* ).*|^.{400,}/gm, ''),
-    }));
-}
+    })),
+);
 
 const variableUse = new RegExp(
   String.raw`(?:\bprocess\.env(?:\.|\[['"])|\b(?:environ(?:\[|\.get\()|(?:getenv|env|config)\()\s*['"])` +
@@ -125,6 +128,11 @@ export function variablesReadIn(
       })),
     ),
   ]);
+}
+
+/** The beginning of a command that runs a program in one of the application's services, and passes its input on. */
+export function execCommand({ owner }: GenerateOptions): string {
+  return owner === undefined ? 'flotilla compose exec -T' : `flotilla exec -i -p ${owner}`;
 }
 
 export function unknownProject(message: string, hint: string): AppError {

@@ -181,9 +181,12 @@ export function appOptionsProblem(given: AppOptions): string | null {
   return null;
 }
 
-/** Whether the values of `--file` ask for a generated compose file, in place of those of the repository. */
-export function isNoFile(files: readonly string[] = []): boolean {
-  return files.length === 1 && files[0] === 'none';
+/** Whether the values of `--file` ask for a generated compose file, unless a file really has that name. */
+export function isNoFile(
+  files: readonly string[] | undefined,
+  exists: (name: string) => boolean,
+): boolean {
+  return files?.length === 1 && files[0] === 'none' && !exists('none');
 }
 
 /** The command that gives an application these flags and deploys it, for the hints of a run. */

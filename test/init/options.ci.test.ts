@@ -485,3 +485,14 @@ test.for([
     );
   },
 );
+
+test('--file none takes a file that has this name', async () => {
+  const { services } = await run({ ...server, none: 'services: {own: {build: .}}' }, { file: ['none'] });
+  expect(Object.keys(services)).toEqual(['own']);
+});
+
+test('a script that creates tables is named with its command, unless the server imports it', async () => {
+  const files = { ...server, 'db/populate.js': 'query("CREATE TABLE a")' };
+  expect((await run(files)).warnings).toContain('flotilla exec -i -p shop web node db/populate.js;');
+  expect((await run({ ...files, 'a.js': 'require("./db/populate")' })).warnings).toBe('');
+});

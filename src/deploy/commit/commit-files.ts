@@ -5,14 +5,19 @@ import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
-import { appOptionRows, type AppOptions, isNoFile, optionCommand } from '../../model/app-options.ts';
+import { appOptionRows, type AppOptions, optionCommand } from '../../model/app-options.ts';
 import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
 import { sourceFolder } from '../source-folder.ts';
-import { type ChosenFiles, type RunOptions, withGeneratedFile } from './generated-file.ts';
+import {
+  asksToGenerate,
+  type ChosenFiles,
+  type RunOptions,
+  withGeneratedFile,
+} from './generated-file.ts';
 import { withOwnFile } from './own-file.ts';
 import { withSettledOptions } from './settle-options.ts';
 
@@ -33,7 +38,7 @@ export async function* withComposeFile(source: ProjectSource, asking: Asking): R
   const { owner, client, options } = asking;
   const given = { ...options, owner, suggest: (flags: string): string => optionCommand(asking, flags) };
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
-  const chosen = yield* isNamed && !isNoFile(source.file)
+  const chosen = yield* isNamed && !asksToGenerate(source)
     ? withOwnFile(source, given)
     : findFiles(source, asking, given);
   return yield* withSettledOptions(chosen.source, { ...given, client, workDir: chosen.workDir });
@@ -56,7 +61,7 @@ async function* findFiles(
     asking.parentFile ?? generatedFileOf(revision?.source),
     given,
   );
-  if (isNoFile(source.file)) {
+  if (asksToGenerate(source)) {
     if (running !== null && running !== generatedName)
       yield {
         kind: 'warning',

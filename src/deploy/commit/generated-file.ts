@@ -1,7 +1,7 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { isSecretName } from '../../base/hide-secrets.ts';
-import { isRecord, textIn } from '../../base/record.ts';
+import { isRecord, textIn, textMapIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { type Folder, folderBelow, type GenerateOptions, variablesReadIn } from '../../init/recipe.ts';
@@ -24,6 +24,10 @@ export type ChosenFiles = { readonly source: ProjectSource; readonly workDir?: s
 type Made = Pick<Generated, 'title' | 'compose' | 'notes' | 'warnings' | 'workDir'> & {
   readonly port?: number | null;
 };
+
+export function asksToGenerate({ file, cwd }: ProjectSource): boolean {
+  return isNoFile(file, (name) => sourceFolder(cwd).text(name) !== null);
+}
 
 /** Gives a checkout a generated compose file. `running`: the last one, in base64. Errors: CLI_NO_COMPOSE_FILE. */
 export async function* withGeneratedFile(
@@ -48,7 +52,7 @@ export async function* withGeneratedFile(
         })
       : asBefore(top, former, options);
   const lines = [
-    `${isNoFile(source.file) ? '' : 'The commit has no compose file. '}Found ${title}`,
+    `${asksToGenerate(source) ? '' : 'The commit has no compose file. '}Found ${title}`,
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     compose.trimEnd().replace(/^(?=.)/gm, '    '),
@@ -131,9 +135,12 @@ function asBefore(top: Folder, former: string, options: GenerateOptions): Made {
 
 /** The databases of an override file, as `--with` names them. */
 function addedDatabases(override: string): string[] {
+  const environment = writtenServices(override).flatMap((one) =>
+    Object.entries(textMapIn(one, 'environment')),
+  );
   return databasesIn(override).map((kind) => {
     const { service, variable } = databaseNames[kind];
-    const own = new RegExp(String.raw`(\w+): \S+@${service}:`).exec(override)?.[1] ?? variable;
+    const [own = variable] = environment.find(([, value]) => value.includes(`@${service}:`)) ?? [];
     return own === variable ? kind : `${kind}:${own}`;
   });
 }

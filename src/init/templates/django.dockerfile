@@ -23,6 +23,23 @@ STATIC_ROOT = globals().get("STATIC_ROOT") or "/home/app/static"
 if not any("whitenoise" in one for one in MIDDLEWARE):
     MIDDLEWARE = [*MIDDLEWARE[:1], "whitenoise.middleware.WhiteNoiseMiddleware", *MIDDLEWARE[1:]]
 
+def public_media(get_response):
+    from django.conf import settings
+    from django.views.static import serve
+
+    def respond(request):
+        response = get_response(request)
+        if response.status_code == 404 and request.path.startswith(settings.MEDIA_URL):
+            response = serve(request, request.path[len(settings.MEDIA_URL):], settings.MEDIA_ROOT)
+            # An uploaded page must not run scripts. Browsers don't show a PDF in a sandbox.
+            if response.get("Content-Type") != "application/pdf":
+                response["Content-Security-Policy"] = "sandbox"
+        return response
+    return respond
+
+if os.environ.get("DJANGO_PUBLIC_MEDIA") == "1" and globals().get("MEDIA_ROOT"):
+    MIDDLEWARE = [*MIDDLEWARE, "container_settings.public_media"]
+
 DATABASES = globals().get("DATABASES", {})
 if os.environ.get("DATABASE_URL", "").startswith("mysql:"):
     import pymysql

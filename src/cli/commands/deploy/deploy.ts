@@ -47,9 +47,10 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     profiles: listed('profile'),
   };
   const named = listed('file');
-  const checkout = await checkoutOf(context, options, isNoFile(named) ? [] : named);
+  const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
+  const checkout = await checkoutOf(context, options, isGenerating ? [] : named);
   const { name: project, directory } = checkout;
-  const files = isNoFile(named)
+  const files = isGenerating
     ? named
     : named?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
   const [upload, logins] = await Promise.all([

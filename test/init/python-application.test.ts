@@ -1,0 +1,63 @@
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { generate } from '../../src/init/generate.ts';
+import { folderOf } from './folder.ts';
+
+const made = (files, options = {}) =>
+  generate(folderOf({ 'requirements.txt': 'flask', ...files }), { suggest: (one) => one, ...options });
+const flask = 'app = Flask(__name__)\n';
+
+test.for([
+  [{ 'todo.py': flask }, /^gunicorn .* todo:app$/],
+  [{ 'shop/__init__.py': 'def create_app(config=None):\n  Flask()' }, / 'shop:create_app\(\)'$/],
+  [
+    { 'shop/__init__.py': 'def create_app(name):\n  Flask()', 'site.py': 'app = create_app("a")' },
+    / site:app$/,
+  ],
+  [
+    { 'requirements.txt': 'fastapi', 'app/main.py': 'app = get_application()' },
+    /^uvicorn .* app.main:app$/,
+  ],
+  [{ 'src/main.py': 'from .db import a\napp = FastAPI()' }, / src.main:app$/],
+  [{ 'src/main.py': 'from db import a\napp = FastAPI()' }, / main:app$/],
+] as const)('%j is started by %s', ([files, start]) => {
+  expect(made(files).start).toMatch(start);
+});
+
+test('Flask runs in one process, unless 0.5.0 has generated it', () => {
+  expect(made({ 'app.py': flask }).start).not.toContain('--workers');
+  expect(made({ 'app.py': flask }, { isFormer: true }).start).toContain('--workers 2');
+});
+
+test('the suggested command runs the setup under __main__ with its conditions, and not its server', () => {
+  const text = `${flask}
+if __name__ == '__main__':
+    # It's needed once.
+    if not app:
+        _init_db('emptied')
+
+    _init_db("$tables")
+    app.run(debug=True)
+`;
+  const word = made({ 'app.py': text }).warnings[0].split('--start-command ')[1];
+  const script = `python() { printf '%s\\n' "$2"; }; gunicorn() { echo served; }; eval ${word}`;
+  expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' })).toBe(
+    String.raw`import app as m; exec("if not app:\n    _init_db('emptied')\n_init_db(\"$tables\")", vars(m))` +
+      '\nserved\n',
+  );
+  expect(made({ 'app.py': text }, { startCommand: 'gunicorn app:app' }).warnings).toEqual([]);
+});
+
+test('a block that only starts the server gets no warning', () => {
+  const main = "if __name__ == '__main__':\n  app = create_app()\n  print(int('1'))\n  app.run()";
+  expect(made({ 'app.py': flask + main }).warnings).toEqual([]);
+});
+
+test("Django's uploads get a warning until the user has decided whether they are public", () => {
+  const files = {
+    'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')",
+    'a/settings.py': 'MEDIA_ROOT = "m"',
+  };
+  expect(made(files, { owner: 'shop' }).warnings.join()).toContain('env set shop DJANGO_PUBLIC_MEDIA=1');
+  expect(made(files, { variables: ['DJANGO_PUBLIC_MEDIA'] }).warnings).toEqual([]);
+});
