@@ -73,7 +73,7 @@ export function skippedSetup(
     const code = `import ${module} as m; exec(${JSON.stringify(setup)}, vars(m))`;
     return (
       `${path} calls ${call}) under \`if __name__ == "__main__"\`, which a server for production skips. ` +
-      'To run those lines at each start: ' +
+      'If those lines keep existing data, run them at each start: ' +
       suggest(`--start-command ${shellWord(`python -c ${shellWord(code)} && ${start}`)}`)
     );
   });
