@@ -191,6 +191,14 @@ describe('a linked checkout', () => {
     });
   });
 
+  test("doesn't change the backup schedule of another application", async () => {
+    const { seen, context } = (await linked()).open();
+    const plan = { cron: '0 3 * * *', source: { kind: 'application', name: 'blog' } };
+    const daemon = async () => ({ call: async () => [{ name: 'nightly', plan }] });
+    expect(await runIn({ ...context, daemon }, ['backup', 'schedule', 'nightly'])).not.toBe(0);
+    expect(seen.text).toContain('backs up blog, but this directory is linked to store');
+  });
+
   test('keeps its link after a deployment elsewhere', async () => {
     const { home, open, run } = await linked();
     const { context } = open({ more: { DOCKER_HOST: 'ssh://other' } });

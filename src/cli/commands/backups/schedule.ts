@@ -15,6 +15,7 @@ import { backupFlags } from './flags.ts';
 import { saveStorage } from './storage.ts';
 import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 import { applicationOf } from '../../application/application.ts';
+import { findLink } from '../../application/links.ts';
 import { listProjects } from '../../../api/projects.ts';
 
 type Source = BackupPlan['source'];
@@ -70,6 +71,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const values = settingValuesOf(options);
   const client = await context.daemon();
   const present = (await client.call(listBackupSchedules, {})).find((one) => one.name === name);
+  if (!hasSubject) refuseOtherApplication(context, name, present?.plan?.source);
   const subject =
     hasSubject || present !== undefined
       ? subjectOptions(present?.plan?.source)
@@ -96,12 +98,26 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       client.call(putBackupSchedule, { name, body, ...update }),
     );
   await context.out.write(`${name}\n`);
+  if (!hasSubject && present !== undefined && source.kind === 'application')
+    await context.err.write(
+      `It still backs up ${source.name}. Each application needs a schedule of its own.\n`,
+    );
   if (cron === undefined)
     await context.err.write(
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
     );
   if (present === undefined && storage !== undefined)
     await context.err.write(nextSteps(name, plan.source));
+}
+
+/** Refuses to change the schedule of another application than the linked one, which would stay without a backup. */
+function refuseOtherApplication(context: CliContext, name: string, source: Source | undefined): void {
+  const linked = findLink(context)?.application;
+  if (linked == null || source?.kind !== 'application' || source.name === linked) return;
+  throw usage(
+    `the schedule ${name} backs up ${source.name}, but this directory is linked to ${linked}`,
+    `for ${linked}, choose another name; to change that schedule, add -p ${source.name}`,
+  );
 }
 
 /** The flag for the application of the directory, if that is deployed. */
