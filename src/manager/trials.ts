@@ -6,12 +6,7 @@ import { type RunningTrial, runningTrial } from '../cluster/decide/releases/runn
 import { dependenciesOf } from '../cluster/problems/causes.ts';
 import { recordOf } from '../cluster/state/records.ts';
 import { allOf, revisionsOfProject, servicesOfProject, type View } from '../cluster/state/view.ts';
-import {
-  type Evidence,
-  evidenceOfContainers,
-  lastingMs,
-  type Period,
-} from '../cluster/trials/containers.ts';
+import { type Evidence, evidenceOfContainers, type Period } from '../cluster/trials/containers.ts';
 import {
   containersOf,
   disturbedMsOf,
@@ -25,6 +20,7 @@ import {
   type Comparison,
   evidenceOfRequests,
   failedShare,
+  periodOfVersion,
   type Visit,
 } from '../cluster/trials/requests.ts';
 import { routedServiceOf, routedServices } from '../cluster/view/ingress.ts';
@@ -108,11 +104,9 @@ async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
   });
 }
 
-/** The time in which only the former version has served. A bad one before it needs a moment to be taken back. */
 function formerPeriod(view: View, { projectName, release }: Work): Comparison['formerMs'] {
-  const last = revisionsOfProject(view, projectName).find((one) => one.id !== release.revisionId);
-  const from = (last?.updatedMs ?? 0) + (last?.id === release.previousId ? 0 : lastingMs);
-  return { from, until: release.startedMs || view.timeMs };
+  const earlier = revisionsOfProject(view, projectName).filter((one) => one.id !== release.revisionId);
+  return periodOfVersion(earlier, release.previousId, release.startedMs || view.timeMs);
 }
 
 async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { evidenceOfContainers } from '../../src/cluster/trials/containers.ts';
 import { outsideDatabasesIn } from '../../src/cluster/trials/outside-databases.ts';
-import { evidenceOfRequests, failedShare } from '../../src/cluster/trials/requests.ts';
+import { evidenceOfRequests, failedShare, periodOfVersion } from '../../src/cluster/trials/requests.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 
 // The former version serves for a minute, and the new one from second 60 on.
@@ -149,4 +149,14 @@ test.for([
       .map(({ host, port }) => `${host}:${port}`)
       .join(' '),
   ).toBe(wanted);
+});
+
+test('just after a failed deployment, a version is compared with the time before that one', () => {
+  const revisions = [
+    { id: 'bad', failedDeployMs: 90_000, updatedMs: 100_000 },
+    { id: 'good', updatedMs: 1_000 },
+  ];
+  expect(periodOfVersion(revisions, 'good', 105_000)).toEqual({ from: 1_000, until: 90_000 });
+  expect(periodOfVersion(revisions, 'good', 200_000)).toEqual({ from: 120_000, until: 200_000 });
+  expect(periodOfVersion(revisions.slice(1), 'good', 2_000)).toEqual({ from: 1_000, until: 2_000 });
 });

@@ -1,4 +1,6 @@
+import type { RevisionObject } from '../../model/objects.ts';
 import { type RouteHistory, slotMs, sumOfSlots } from '../../model/problems/route-history.ts';
+import { deployedMsOf } from '../decide/revisions.ts';
 import { mergedSlots } from '../problems/request-failures.ts';
 import { lastingMs, type Period } from './containers.ts';
 
@@ -31,6 +33,22 @@ const clientsMany = 3;
 const proof = { count: 3, ms: 10_000 };
 /** Replaces `proof.ms` if an address has served every request up to some moment, and has failed every one since. */
 const proofBeforeBreakMs = 2_000;
+
+/**
+ * The last period in which only the revision `id` has served. `revisions` begin with the newest, and those before `id`
+ * have failed. Each of them needs a moment to be taken back, so a period that is too short yields to an earlier one.
+ */
+export function periodOfVersion(
+  revisions: readonly RevisionObject[],
+  id: string | null | undefined,
+  until: number,
+): Comparison['formerMs'] {
+  const [last, ...older] = revisions;
+  const from = (last?.updatedMs ?? 0) + (last?.id === id ? 0 : lastingMs);
+  if (last === undefined || until - from >= 2 * slotMs || !older.some((one) => one.id === id))
+    return { from, until };
+  return periodOfVersion(older, id, deployedMsOf(last));
+}
 
 /** The share of failed requests in a period of the last five minutes; 0 without requests. */
 export function failedShare(
