@@ -9,6 +9,8 @@ const image = {
   '/': ['bin'],
   '/app': ['main.js'],
   '/app/public': ['site.css'],
+  '/code': ['README.md', 'shop'],
+  '/code/shop': ['main.py'],
   '/data': [],
   '/etc': [],
 };
@@ -32,6 +34,8 @@ test.for([
   ['/app/tmp/uploads/a /app/tmp/a.png', 'directory /app/tmp/uploads'],
   ['/app/www/app.css /app/www/uploads/a.jpg', 'directory /app/www/uploads'],
   ['/app/invoices/shipping-manifest.pdf', 'directory /app/invoices'],
+  ['/code/shop.db', 'file /code/shop.db'],
+  ['/app/dist/main.js /app/dist/database/config.js', ''],
   ['/app/orders.csv', 'mixed /app'],
   [
     '/tmp/a.db /app/.next/cache/a.png /app/storage/logs/a.txt /app/a.log /root/.cache/rows /app/a.pid',

@@ -1,3 +1,4 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { keyOf, listOf } from '../../init/template.ts';
@@ -16,15 +17,20 @@ export function withVolume(
   { projectName, text, project }: Present,
 ): string {
   const path = cleanPath(given.path);
+  const hint = `flotilla status ${projectName} names the directories with data`;
   if (!path.startsWith('/') || isLinkedFile(path) || appOptionsProblem({ volumes: [path] }) !== null)
     throw badRequest(
       'a volume needs the whole path of a directory in the container, such as /app/uploads, ' +
         `not ${JSON.stringify(given.path)}`,
-      `flotilla status ${projectName} names the directories with data`,
+      hint,
     );
   const service = given.service ?? clientIn(project, projectName);
   checkServiceNames(project && Object.keys(project.services), [service]);
   if (project?.services[service]?.volumes?.some((one) => one.target === path)) return text;
+  const steps = project?.services[service]?.build?.dockerfile_inline ?? '';
+  const workDir = steps.match(/(?<=^WORKDIR )\/.*/gm)?.at(-1);
+  if (workDir !== undefined && isWithin(path, workDir))
+    throw badRequest(`a volume at ${path} would hide the code of each later version`, hint);
   const key = volumeKeyOf(service, path);
   const ofService = (line: string): string => `services:\n  ${keyOf(service)}:\n    ${line}\n`;
   const edited = withAdditions(text, [

@@ -30,6 +30,7 @@ const system =
   /^\/(?:etc|s?bin|lib\w*|usr\/(?:local\/)?(?:s?bin|lib|etc))\/|\/\.(?!data\/)[^/]+\/|\/(?:sessions?|framework)\//;
 const uploadDir = /^.*?\/(?:[\w-]*uploads?|uploaded[\w-]*|media|attachments)(?=\/)/i;
 const dataDir = /\/\.?(?:data|storage|files|db|database)\//i;
+const compiledCode = /\/(?:dist|build)\/.*\.(?:[cm]?js|ts|map)$/;
 const dataName = new RegExp(
   String.raw`\.(?:jpe?g|png|gif|webp|avif|heic|pdf|docx?|xlsx?|pptx?|od[ts]|zip|mp[34]|mov|webm|wav|` +
     String.raw`csv|txt|md|(?:nd)?jsonl?|db|bin|dat|pickle|pkl)$|\/[\da-f-]{20,}$`,
@@ -48,9 +49,11 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
     places.set(path, place);
     place.files.push(file);
   };
-  const hasCode = (dir: string): boolean =>
-    /^\/(?:etc|usr|var|root|home|var\/lib)?$/.test(dir) ||
-    (namesInImage(dir) ?? []).some((one) => codeName.test(one));
+  const dirsWithCode = new Map<string, boolean>();
+  const hasCode = (dir: string): boolean => {
+    if (!dirsWithCode.has(dir)) dirsWithCode.set(dir, imageHasCode(dir, namesInImage));
+    return dirsWithCode.get(dir) === true;
+  };
   const topAdded = (dir: string): string =>
     dir !== '/' && namesInImage(parentOf(dir)) === null ? topAdded(parentOf(dir)) : dir;
   const others = files.filter((file) => {
@@ -74,7 +77,8 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
       const uploads = uploadDir.exec(file)?.[0];
       const hasDataName = dataName.test(file) && !settingsName.test(file) && !built.has(topAdded(dir));
       const isUpload =
-        uploads !== undefined || (!temporaryDir.test(file) && (dataDir.test(file) || hasDataName));
+        uploads !== undefined ||
+        (!temporaryDir.test(file) && ((dataDir.test(file) && !compiledCode.test(file)) || hasDataName));
       if (!isDatabase && (!isUpload || system.test(file))) continue;
       const path = isDatabase ? dir : (uploads ?? topAdded(dir));
       if (!hasCode(path)) add(path, 'directory', file);
@@ -85,6 +89,24 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
   const isCovered = (path: string): boolean =>
     path !== '/' && (places.get(parentOf(path))?.form === 'directory' || isCovered(parentOf(path)));
   return [...places.values()].filter(({ path }) => named.includes(path) || !isCovered(path));
+}
+
+const codeDepthMax = 3;
+
+/** Whether a volume at this directory would hide code of the image, also in its subdirectories. */
+function imageHasCode(
+  dir: string,
+  namesInImage: WrittenFiles['namesInImage'],
+  depth: number = 0,
+): boolean {
+  const names = namesInImage(dir) ?? [];
+  if (/^\/(?:app|etc|usr|var|root|home|var\/lib)?$/.test(dir) || names.some((one) => codeName.test(one)))
+    return true;
+  // Committed uploads may look like code.
+  if (depth === codeDepthMax || uploadDir.test(`${dir}/`)) return false;
+  return names.some(
+    (one) => !one.includes('.') && imageHasCode(`${dir}/${one}`, namesInImage, depth + 1),
+  );
 }
 
 export function parentOf(path: string): string {
