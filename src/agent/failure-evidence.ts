@@ -10,6 +10,8 @@ export const evidenceLinesMax = 20;
 /** More lines are read than shown, because the stack frames of libraries are left out. */
 export const readLinesMax = 100;
 const libraryFrame = /^\s+at .*(?:\/node_modules\/|\bnode:).*[^{]$/;
+// oxlint-disable-next-line no-control-regex
+const colourCode = /\u001b\[[\d;]*m/g;
 const lineLengthMax = 300;
 /** An update replaces a few containers at a time, but those of a new service may all fail at once. */
 const slotsMax = 10;
@@ -115,7 +117,7 @@ function otherPorts(containers: Engine['containers'], containerId: string): stri
 }
 
 export function shownLine(text: string): string {
-  return text.trimEnd().slice(0, lineLengthMax);
+  return text.replaceAll(colourCode, '').trimEnd().slice(0, lineLengthMax);
 }
 
 /** In: lines from `shownLine`, and the output of the last failed health check. */

@@ -59,6 +59,7 @@ export function doubtsOf(
       : setupScripts(folder, recipe, options)),
     ...missingDatabases(folder, options),
     ...localDatabases(folder),
+    ...missingProduction(folder, recipe, options),
     ...volatileDatabases(folder, options),
     ...(recipe.dockerfile === null ? [] : ungeneratedClient(folder, recipe, options)),
     ...(recipe.dockerfile === null ? [] : missingDataDirs(folder, recipe.workDir, options)),
@@ -93,6 +94,24 @@ export function migrationsIn(
     if (sign !== undefined) return { sign, command };
   }
   return null;
+}
+
+/** Warns of a file with settings for each value of NODE_ENV, but not for the one that the generated image has. */
+function missingProduction(
+  folder: Folder,
+  { dockerfile }: Recipe,
+  { variables = [], owner }: RecipeOptions,
+): string[] {
+  if (dockerfile?.includes('NODE_ENV=production') !== true || variables.includes('NODE_ENV')) return [];
+  const { path } =
+    sourcesIn(folder).find(
+      ({ text }) => /\bdevelopment['"]? *: *\{/.test(text) && !/\bproduction\b/.test(text),
+    ) ?? {};
+  if (path === undefined) return [];
+  return [
+    `${path} has settings for development, but none for production, which is the image's NODE_ENV. Add them, ` +
+      `or use those for development: flotilla env set ${owner ?? 'APP'} NODE_ENV=development`,
+  ];
 }
 
 function unusedContainerfile(folder: Folder): string[] {

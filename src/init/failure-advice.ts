@@ -48,6 +48,11 @@ export function failureAdvice(
     );
   if (advice.length > 0) return advice;
   return [
+    ...(migrateCommand === 'none'
+      ? []
+      : [
+          `if the migration has failed, check its variables, or name another: ${suggest('--migrate-command COMMAND')}`,
+        ]),
     `if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`,
     `if the server needs other arguments, such as the host 0.0.0.0: ${suggest('--start-command COMMAND')}`,
   ];

@@ -103,11 +103,14 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Number(release) < 5.1 ? 11 : Infinity);
   const django = file === undefined && release !== undefined ? `Django~=${release}.0` : 'Django';
   const driver = Number(release) < 4.2 ? 'psycopg2-binary' : 'psycopg[binary]';
-  const manage = `python ${dir}manage.py`;
   const { isFormer = false } = options;
+  // Relative paths in the settings begin at manage.py.
+  const enter = isFormer || dir === '' ? '' : `env -C ${dir} `;
+  const manage = enter === '' ? `python ${dir}manage.py` : `${enter}python manage.py`;
   const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
   const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
-  const start = own.start ?? `${gunicorn(twoProcesses)} 'django.core.wsgi:get_wsgi_application()'`;
+  const start =
+    own.start ?? `${enter}${gunicorn(twoProcesses)} 'django.core.wsgi:get_wsgi_application()'`;
   const migrate = `${manage} migrate --noinput`;
   const hasOnlyAdmin = /= \[\s*.*admin\.site\.urls\),\s*\]\s*$/.test(
     folder.text(path.replace(/\w+$/, 'urls.py')) ?? '',
@@ -147,6 +150,11 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     notes: [
       ...(hasOnlyAdmin
         ? ['DEBUG is off in the container, so a new project only has the page /admin/.']
+        : []),
+      ...(folder.names(`${dir}.`).includes('db.sqlite3')
+        ? [
+            `The project's ${dir}db.sqlite3 is not used: a new application starts with an empty database.`,
+          ]
         : []),
       ...(file === undefined
         ? ['There is no requirements.txt, so the image only gets Django and its server.']

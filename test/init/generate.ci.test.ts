@@ -115,7 +115,7 @@ describe('the Dockerfile', () => {
     [
       'Django in a subdirectory',
       { 'api/manage.py': django()['manage.py'], 'api/requirements.txt': 'Django' },
-      /-r api\/requirements.txt[^]*python api\/manage.py collectstatic/,
+      /-r api\/requirements.txt[^]*api\/ python manage.py collectstatic/,
     ],
     ['Flask', { ...flask, 'requirements.txt': 'flask' }, ' app:app"]'],
     ['included lists', { ...flask, 'requirements.txt': '-r base.txt' }, 'WORKDIR /app\nCOPY . .\n'],

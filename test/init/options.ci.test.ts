@@ -7,6 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildVariablesOf } from '../../src/deploy/build/build-variables.ts';
 import { withComposeFile } from '../../src/deploy/commit/commit-files.ts';
 import { lastOf } from '../../src/deploy/events.ts';
+import { withVolume } from '../../src/deploy/revisions/add-volume.ts';
 import { addToOverrideFile } from '../../src/deploy/revisions/change-override.ts';
 import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
 import { sourceFolder } from '../../src/deploy/source-folder.ts';
@@ -146,6 +147,16 @@ test.for([
     { migrateCommand: 'none' },
   ],
   [{ 'example.env': 'MAIL=a' }, 'without a value here: MAIL', { variables: { MAIL: { value: 'x' } } }],
+  [
+    { 'example.env': 'PORT=1', 'a.js': 'sign(process.env.KEY)' },
+    'the code names variables without a value here: KEY',
+    { variables: { KEY: { value: 'x' } } },
+  ],
+  [
+    { 'a.js': 'export default { development: {} }' },
+    'env set shop NODE_ENV=development',
+    { variables: { NODE_ENV: { value: 'x' } } },
+  ],
   [{ 'a.js': 'open("./.data/a.db")' }, '--volume /app/.data', { volumes: ['.data'] }],
   [
     { 'a.js': "save('public/uploads/')" },
@@ -495,4 +506,21 @@ test('a script that creates tables is named with its command, unless the server 
   const files = { ...server, 'db/populate.js': 'query("CREATE TABLE a")' };
   expect((await run(files)).warnings).toContain('flotilla exec -i -p shop web node db/populate.js;');
   expect((await run({ ...files, 'a.js': 'require("./db/populate")' })).warnings).toBe('');
+});
+
+test('volume add refuses the directory of the code', async () => {
+  const present = { projectName: 'shop', text: '', project: await run(server) };
+  expect(() => withVolume({ path: '/app/', service: 'web' }, present)).toThrow('would hide the code');
+  expect(withVolume({ path: '/app/up', service: 'web' }, present)).toContain(':/app/up');
+});
+
+test('the second push gives the server the same variables of its database as the first', async () => {
+  const files = { ...server, 'a.js': 'connect(process.env.POSTGRES_USER, process.env.POSTGRES_DB)' };
+  const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
+  for (const options of [{ databases: ['postgres'] }, { override }])
+    expect((await run(files, options)).services.web.environment).toMatchObject({
+      PGUSER: 'app',
+      POSTGRES_USER: 'app',
+      POSTGRES_DB: 'app',
+    });
 });

@@ -61,3 +61,8 @@ test("Django's uploads get a warning until the user has decided whether they are
   expect(made(files, { owner: 'shop' }).warnings.join()).toContain('env set shop DJANGO_PUBLIC_MEDIA=1');
   expect(made(files, { variables: ['DJANGO_PUBLIC_MEDIA'] }).warnings).toEqual([]);
 });
+
+test('Django runs in the directory of manage.py', () => {
+  const { start } = made({ 'src/manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')" });
+  expect(start).toMatch(/^env -C src\/ python manage.py collectstatic .* && env -C src\/ gunicorn /);
+});

@@ -151,16 +151,19 @@ function mountedIn(compose: string): string[] {
     .flatMap((one) => (isRecord(one) ? textIn(one, 'target') : (String(one).split(':')[1] ?? [])));
 }
 
+/** The variables that a file gives the project's own services. Those of a database don't reach them. */
 export function variablesIn(compose: string): string[] {
-  return writtenServices(compose).flatMap(({ environment }) =>
-    Array.isArray(environment)
-      ? environment.map((one) => String(one).replace(/=.*/s, ''))
-      : Object.keys(environment ?? {}),
-  );
+  return writtenServices(compose)
+    .filter((one) => 'build' in one || !('image' in one))
+    .flatMap(({ environment }) =>
+      Array.isArray(environment)
+        ? environment.map((one) => String(one).replace(/=.*/s, ''))
+        : Object.keys(environment ?? {}),
+    );
 }
 
 /**
- * Names what a committed .env gives production, and what its example asks for, or else the sources.
+ * Names what a committed .env gives production, and what its example and the sources ask for.
  * `known`: variables with other values.
  */
 export function dotenvWarnings(
@@ -187,17 +190,15 @@ export function dotenvWarnings(
       /^\.?env[.-](?:example|sample|template|dist)$|^\.?(?:example|sample)\.env$/.test(one),
     );
   const given = ['NODE_ENV', 'HOST', 'PORT', 'HOME', 'PATH', ...known, ...namesIn(folder.text('.env'))];
-  const wanted =
-    example === undefined
-      ? variablesReadIn(folder).flatMap((one) => (one.isNeeded ? one.name : []))
-      : namesIn(folder.text(example));
-  const unset = [...new Set(wanted)].filter((one) => !given.includes(one));
-  return [
-    ...committed,
-    ...(unset.length === 0
+  const ofExample = example === undefined ? [] : namesIn(folder.text(example));
+  const ofCode = variablesReadIn(folder).flatMap(({ name, isNeeded }) =>
+    isNeeded && !ofExample.includes(name) ? name : [],
+  );
+  const warning = (place: string, wanted: readonly string[]): string[] => {
+    const unset = [...new Set(wanted)].filter((one) => !given.includes(one));
+    return unset.length === 0
       ? []
-      : [
-          `${example ?? 'the code'} names variables without a value here: ${unset.join(', ')}. To set one: ${set}`,
-        ]),
-  ];
+      : [`${place} names variables without a value here: ${unset.join(', ')}. To set one: ${set}`];
+  };
+  return [...committed, ...warning(example ?? '', ofExample), ...warning('the code', ofCode)];
 }

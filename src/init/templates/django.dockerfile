@@ -20,6 +20,10 @@ if "LOGGING" not in globals():
 
 STATIC_URL = globals().get("STATIC_URL") or "/static/"
 STATIC_ROOT = globals().get("STATIC_ROOT") or "/home/app/static"
+# Git stores no empty directory, and Django 3 refuses a missing one.
+STATICFILES_DIRS = [
+    one for one in globals().get("STATICFILES_DIRS", []) if isinstance(one, (list, tuple)) or os.path.isdir(one)
+]
 if not any("whitenoise" in one for one in MIDDLEWARE):
     MIDDLEWARE = [*MIDDLEWARE[:1], "whitenoise.middleware.WhiteNoiseMiddleware", *MIDDLEWARE[1:]]
 
