@@ -50,7 +50,7 @@ export async function startOutside(lab: Lab) {
   /** Replaces the machines, addresses and keys of a page with those of the lab. */
   const adapt = (page: string): string =>
     page
-      .replaceAll('root@shop.example.com', `root@${server.address}`)
+      .replaceAll('root@192.0.2.10', `root@${server.address}`)
       .replaceAll('server$', () => `${server.name}$`)
       .replaceAll(/server(?=\d)/g, 'node')
       .replaceAll('laptop$', () => `${laptop.name}$`)
