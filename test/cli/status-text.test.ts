@@ -58,3 +58,10 @@ test('an application without data gets no lines about backups', () => {
   expect(textOf(true)).toContain('Last proved restore: never');
   expect(textOf(false)).not.toMatch(/backup|restore|Nodes/);
 });
+
+test('server errors that are too few for a problem are counted', () => {
+  const applications = [{ name: 'shop', running: 1, desired: 1, urls: [] }];
+  expect(statusText({ applications, problems: [], nodes: [], serverErrors: 2 }, 0)).toMatch(
+    /2 requests got a server error.*flotilla logs -p shop/s,
+  );
+});

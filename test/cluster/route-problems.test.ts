@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { failureOf } from '../../src/cluster/decide/task-goal.ts';
+import { serverErrorsOf } from '../../src/cluster/problems/routes.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
@@ -33,6 +34,18 @@ describe('a route', () => {
   ])('whose container has %j for %d ms has the problems %j', ([status, ms, expected]) => {
     const world = withTask(deployed(route), status);
     expect(kinds(world, { nowMs: world.nowMs + ms })).toEqual(expected);
+  });
+
+  test('counts a single server error, which is no problem, until the next version runs', () => {
+    const world = deployed(route);
+    const seen = failing(world, { requests: [2], errors: [1] });
+    const count = (name) => serverErrorsOf({ ...seen, view: world.view, nowMs: world.nowMs }, name);
+    expect([kinds(world, seen), count('shop'), count('blog')]).toEqual([[], 1, 0]);
+    world.up(deployment({ web: service({ ...route, command: ['mended'] }) }));
+    world.settle();
+    world.nowMs += minute;
+    world.decide(() => [], ['shop']);
+    expect(count('shop')).toBe(0);
   });
 
   test('whose requests fail names its service, and the container that fails them', () => {

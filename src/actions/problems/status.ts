@@ -1,5 +1,6 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { AppError } from '../../base/app-error.ts';
+import { serverErrorsOf } from '../../cluster/problems/routes.ts';
 import { describeProtection } from '../../manager/protection.ts';
 import type { Protection } from '../../model/backups/protection.ts';
 import { ownDataText } from '../../model/data/own-data.ts';
@@ -12,7 +13,7 @@ import type { ManagerContext } from '../context.ts';
 import { imageRisks } from '../images/spare-images.ts';
 import { lastingTasks, ownDataOf } from '../own-data/find.ts';
 import { countedServices } from '../projects/counted-services.ts';
-import { survey } from './survey.ts';
+import { historiesOf, survey } from './survey.ts';
 import { isUp } from '../../model/container.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
@@ -92,8 +93,11 @@ export async function describeStatus(
         untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
     );
   const mounts = project === undefined ? [] : mountRowsOf(queries.view(), project);
+  const facts = { view: queries.view(), histories: historiesOf(proxies), nowMs: clock.nowMs() };
+  const serverErrors = project === undefined ? 0 : serverErrorsOf(facts, project);
   return {
     applications,
+    ...(serverErrors > 0 && { serverErrors }),
     ...(mounts.length === 0 ? {} : { mounts }),
     ...(project !== undefined && {
       protection: await protectionOf(context, project, ownData.map(ownDataText)),

@@ -5,6 +5,7 @@ import { problemsOfStore } from '../../manager/problems/list.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
+import type { RouteHistory } from '../../model/problems/route-history.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { sourceRecords } from '../git/records.ts';
@@ -67,16 +68,21 @@ async function problemsFrom(
     nowMs: clock.nowMs(),
     reports: answers.reports,
     ownData: answers.ownData,
-    histories: Map.groupBy(
-      answers.proxies.flatMap((one) => one.report?.history ?? []),
-      (one) => one.routeId,
-    ),
+    histories: historiesOf(answers.proxies),
     // A proxy that has not answered in time may well be running.
     proxyErrors: problemsOf(answers.proxies.filter((one) => one.report !== null || one.isOutdated)),
   };
   memory.problems = await createPacer(clock)(() => problemsOfStore(store, facts, memory.problems));
   memory.foundMs = clock.monotonicMs();
   return memory.problems;
+}
+
+/** The ID of each route → what the proxies have counted for it. */
+export function historiesOf(proxies: readonly AskedProxy[]): Map<string, RouteHistory[]> {
+  return Map.groupBy(
+    proxies.flatMap((one) => one.report?.history ?? []),
+    (one) => one.routeId,
+  );
 }
 
 function recentAnswers(context: ManagerContext, memory: Pick<Memory, 'round'>): Promise<Answers> {

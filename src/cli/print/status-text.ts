@@ -33,9 +33,22 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
   return [
     rows.length === 0 ? 'No applications.\n' : table,
     ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
+    ...serverErrorTexts(status),
     ...(status.mounts === undefined ? [] : [`${mountLines(status.mounts).join('\n')}\n`]),
     ...(notes.length === 0 ? [] : [notes.map((line) => `${plainLine(line)}\n`).join('')]),
   ].join('\n');
+}
+
+function serverErrorTexts({
+  serverErrors,
+  problems,
+  applications: [application],
+}: ClusterStatus): string[] {
+  if (serverErrors === undefined || problems.some((one) => one.kind === 'route-failing')) return [];
+  return [
+    `! ${counted(serverErrors, 'request')} got a server error (5xx) in the last five minutes, too few for an alarm.\n` +
+      `    To see why: flotilla logs -p ${application?.name} --tail 50\n`,
+  ];
 }
 
 function protectionLines(

@@ -5,7 +5,7 @@ import { closedPortFix } from '../../model/ingress/closed-port.ts';
 import type { AssignedRoute } from '../../model/ingress/ingress.ts';
 import { renewCertificate, restartService } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
-import { type Slot, slotMs } from '../../model/problems/route-history.ts';
+import { type Slot, slotMs, sumOfSlots } from '../../model/problems/route-history.ts';
 import { certificateNeeds } from '../certificates/needs.ts';
 import { isLeaving } from '../decide/facts.ts';
 import { holdOn } from '../decide/locations/holds.ts';
@@ -113,12 +113,28 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
   }
 }
 
+/** Counts the recent 5xx responses of an application's present version. A quiet site has too few for a problem. */
+export function serverErrorsOf(
+  { view, histories, nowMs }: Pick<Facts, 'view' | 'histories' | 'nowMs'>,
+  projectName: string,
+): number {
+  const own = routedServices(view).filter((one) => one.projectName === projectName);
+  const slots = own.flatMap((service) => {
+    const seen = routedServiceOf(view, service).routes.flatMap(({ id }) => histories.get(id) ?? []);
+    return lastSlots(mergedSlots(seen), nowMs - (presentUpdate(service)?.endedMs ?? -Infinity));
+  });
+  return sumOfSlots(slots).errors;
+}
+
+function lastSlots(slots: readonly Slot[], periodMs: number): Slot[] {
+  return slots.slice(Math.max(0, slots.length - Math.floor(periodMs / slotMs)));
+}
+
 /** Whether no request has failed since the last update was complete. In: slots, oldest first. */
 function isOfFormerVersion(slots: readonly Slot[], service: ServiceObject, nowMs: number): boolean {
   const endedMs = presentUpdate(service)?.endedMs ?? Infinity;
   if (endedMs > nowMs || isHalted(service)) return false;
-  const since = slots.slice(Math.max(0, slots.length - Math.floor((nowMs - endedMs) / slotMs)));
-  return since.every(
+  return lastSlots(slots, nowMs - endedMs).every(
     ({ errors, unanswered, unfinished }) => Math.max(errors, unanswered, unfinished) <= 0,
   );
 }

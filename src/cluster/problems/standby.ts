@@ -136,7 +136,9 @@ function oldCopy({ view, nowMs }: Facts, standby: Standby): Failure | null {
     detail: record.failure?.message,
     fix:
       record.failure?.hint ??
-      'a large volume needs time for a copy: wait, or raise `every` in `x-standby`',
+      (allOf(view, 'node').length < 2
+        ? 'add a second node for the copy, or remove `x-standby`'
+        : 'a large volume needs time for a copy: wait, or raise `every` in `x-standby`'),
   };
   return copy === null
     ? {
