@@ -43,7 +43,7 @@ export function doubtsOf(
   const found = schemas.length > 0 ? null : migrations;
   return [
     ...unbuilt,
-    ...(isForDevelopment(options.startCommand ?? '')
+    ...(options.startCommand !== undefined && isForDevelopment(recipe.start)
       ? ['--start-command seems to start a server for development']
       : []),
     ...(found === null
@@ -72,6 +72,7 @@ const migrationSigns: readonly (readonly [RegExp, string])[] = [
   [/(?:^|\/)prisma\/migrations$/, 'prisma migrate deploy'],
   [/(?:^|\/)schema\.prisma$/, 'prisma db push'],
   [/^drizzle\.config\./, 'drizzle-kit migrate'],
+  [/^\.sequelizerc$/, 'sequelize db:migrate'],
   [/^knexfile\./, 'knex migrate:latest'],
   [/^migrations\/alembic\.ini$/, 'flask db upgrade'],
   [/^alembic\.ini$/, 'alembic upgrade head'],
@@ -84,7 +85,8 @@ export function migrationsIn(
 ): { readonly sign: string; readonly command: string } | null {
   const script = Object.entries(scriptsOf(folder)).find(
     ([name, line]) =>
-      /^(?:\w+:)?migrat(?:e|ions?)(?::(?:deploy|run|up|latest|prod))?$/.test(name) &&
+      (/^(?:\w+:)?migrat(?:e|ions?)(?::(?:deploy|run|up|latest|prod))?$/.test(name) ||
+        /^[^&;=]* db:migrate$/.test(line)) &&
       !/\b(?:dev|reset|generate)\b/.test(line),
   )?.[0];
   if (script !== undefined) return { sign: `the script ${script}`, command: `npm run ${script}` };

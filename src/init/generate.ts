@@ -53,7 +53,9 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
     context,
     notes: [
       ...recipe.notes,
-      ...(recipe.workDir === null || options.volumes !== undefined
+      ...(recipe.workDir === null ||
+      options.volumes !== undefined ||
+      options.mounted?.some((one) => isWithin(recipe.workDir ?? '/', one)) === true
         ? []
         : [
             'If the server writes a database or uploads to a directory, name it: ' +

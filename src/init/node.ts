@@ -132,11 +132,22 @@ function entryOf({ folder, manifest, scripts }: NodeProject, lines: string): str
   return file && `node ${file}`;
 }
 
-function noServer(
-  { folder, has }: NodeProject,
-  unfit: string | undefined,
-  options: RecipeOptions,
-): Error {
+/** A command to suggest, which runs the file that a script for development watches. */
+function likelyStartOf({ folder, manifest, scripts, has }: NodeProject): string {
+  const words = [scripts['start'], scripts['dev'], folder.text('nodemon.json'), textIn(manifest, 'main')]
+    .join(' ')
+    .split(/[\s"']+/);
+  const file = words.find(
+    (one) => /^(?:\.\/)?\w[\w/-]*\.[cm]?[jt]s$/.test(one) && folder.text(one) !== null,
+  );
+  if (file === undefined) return 'COMMAND';
+  if (file.endsWith('js')) return `${has('@babel/node') ? 'babel-node' : 'node'} ${file}`;
+  if (has('tsx')) return `tsx ${file}`;
+  return `${has('ts-node') || has('ts-node-dev') ? 'ts-node --transpile-only' : 'node'} ${file}`;
+}
+
+function noServer(project: NodeProject, unfit: string | undefined, options: RecipeOptions): Error {
+  const { folder, has } = project;
   if (has('@sveltejs/kit') || has('astro'))
     return unknownProject(
       'the adapter of this project builds neither a server for Node.js nor a static site',
@@ -147,7 +158,7 @@ function noServer(
   return unknownProject(
     unfit ?? 'package.json has no script that starts a server for production, and no known static build',
     `${below === null ? '' : `${below}; or `}name the command: ` +
-      `${options.suggest('--start-command COMMAND')}; or add a Dockerfile`,
+      `${options.suggest(`--start-command ${shellWord(likelyStartOf(project))}`)}; or add a Dockerfile`,
   );
 }
 

@@ -36,11 +36,11 @@ describe('a route', () => {
     expect(kinds(world, { nowMs: world.nowMs + ms })).toEqual(expected);
   });
 
-  test('counts a single server error, which is no problem, until the next version runs', () => {
+  test('counts one server error on each of two nodes, which is no problem, until the next version runs', () => {
     const world = deployed(route);
     const seen = failing(world, { requests: [2], errors: [1] });
     const count = (name) => serverErrorsOf({ ...seen, view: world.view, nowMs: world.nowMs }, name);
-    expect([kinds(world, seen), count('shop'), count('blog')]).toEqual([[], 1, 0]);
+    expect([kinds(world, seen), count('shop'), count('blog')]).toEqual([[], 2, 0]);
     world.up(deployment({ web: service({ ...route, command: ['mended'] }) }));
     world.settle();
     world.nowMs += minute;

@@ -524,3 +524,14 @@ test('the second push gives the server the same variables of its database as the
       POSTGRES_DB: 'app',
     });
 });
+
+test('a project with only a script for development is offered a command that watches nothing', async () => {
+  const files = {
+    'package.json': { scripts: { dev: 'tsx watch src/a.ts' }, devDependencies: { tsx: '4' } },
+    'src/a.ts': '',
+  };
+  await expect(run(files)).rejects.toMatchObject({
+    hint: expect.stringContaining("--start-command 'tsx src/a.ts'"),
+  });
+  expect((await run(files, { startCommand: 'npm run dev' })).warnings).toContain('for development');
+});
