@@ -86,7 +86,7 @@ export function migrationsIn(
   const script = Object.entries(scriptsOf(folder)).find(
     ([name, line]) =>
       (/^(?:\w+:)?migrat(?:e|ions?)(?::(?:deploy|run|up|latest|prod))?$/.test(name) ||
-        /^[^&;=]* db:migrate$/.test(line)) &&
+        /^(?:npx )?\S+ db:migrate$/.test(line)) &&
       !/\b(?:dev|reset|generate)\b/.test(line),
   )?.[0];
   if (script !== undefined) return { sign: `the script ${script}`, command: `npm run ${script}` };
@@ -98,7 +98,7 @@ export function migrationsIn(
   return null;
 }
 
-/** Warns of a file with settings for each value of NODE_ENV, but not for the one that the generated image has. */
+/** Warns of database settings that lack the NODE_ENV of the generated image. */
 function missingProduction(
   folder: Folder,
   { dockerfile }: Recipe,
@@ -109,7 +109,8 @@ function missingProduction(
     sourcesIn(folder).find(
       ({ text }) => /\bdevelopment['"]? *: *\{/.test(text) && !/\bproduction\b/.test(text),
     ) ?? {};
-  if (path === undefined) return [];
+  if (path === undefined || !/knex|sequelize|database|db/i.test(`${path} ${folder.text(path)}`))
+    return [];
   return [
     `${path} has settings for development, but none for production, which is the image's NODE_ENV. Add them, ` +
       `or use those for development: flotilla env set ${owner ?? 'APP'} NODE_ENV=development`,
@@ -136,7 +137,8 @@ function setupScripts(folder: Folder, { start }: Recipe, options: RecipeOptions)
   };
   const isSetup = (name: string): boolean => {
     const line = scripts[name] ?? name;
-    if (!/setup|init|create|seed|populate/i.test(name) || /test|__init__/i.test(name)) return false;
+    if (!/(?:setup|init|create|seed|populate)[^/]*$/i.test(name) || /test|__init__/i.test(name))
+      return false;
     if (start.includes(line) || (line === name && isImported(name))) return false;
     return (
       (!/seed|populate|\//i.test(name) && /(?:db|database|tables)(?![a-z])/i.test(name)) ||
@@ -146,7 +148,7 @@ function setupScripts(folder: Folder, { start }: Recipe, options: RecipeOptions)
   const files = pathsIn(folder).filter((one) => /\.(?:py|[cm]?[jt]s|sh|sql)$/.test(one));
   const name = [...Object.keys(scripts), ...files].find(isSetup);
   if (name === undefined) return [];
-  const program = name in scripts ? 'npm run' : (interpreters[name.slice(-2)] ?? 'node');
+  const program = name in scripts ? 'npm run' : (interpreters[name.split('.').at(-1) ?? ''] ?? 'node');
   const command = name.endsWith('.sql') ? 'COMMAND' : `${program} ${shellWord(name)}`;
   return [
     `the script ${name} seems to create the database, but nothing is known to run it. To run it once: ` +

@@ -18,12 +18,12 @@ const missingModule = /Cannot find (?:module|package)|MODULE_NOT_FOUND|ModuleNot
 /** The options that may correct a generated application. `failure` quotes its output. */
 export function failureAdvice(
   failure: string,
-  { suggest, migrateCommand = 'none' }: GenerateOptions,
+  { suggest, hasMigration }: Pick<GenerateOptions, 'suggest'> & { readonly hasMigration: boolean },
 ): string[] {
   const advice: string[] = [];
   if (missingTable.test(failure))
     advice.push(
-      migrateCommand !== 'none'
+      hasMigration
         ? 'the database lacks a table, although a migration is set. Check that it creates the table, and in the ' +
             `server's database. They only share a SQLite file in a volume: ${suggest('--volume PATH')}`
         : 'the database lacks a table. Name the command that creates the tables, and keeps those that exist: ' +
@@ -48,7 +48,7 @@ export function failureAdvice(
     );
   if (advice.length > 0) return advice;
   return [
-    ...(migrateCommand === 'none'
+    ...(!hasMigration
       ? []
       : [
           `if the migration has failed, check its variables, or name another: ${suggest('--migrate-command COMMAND')}`,

@@ -1,43 +1,59 @@
 import { shellWord } from '../base/shell-word.ts';
-import type { Folder, RecipeOptions } from './recipe.ts';
+import { execCommand, type Folder, pathsIn, type RecipeOptions } from './recipe.ts';
 
-/** An application of WSGI or ASGI in the sources. `name`: its variable, or the call that creates it. */
+/** An application of WSGI or ASGI in the sources. `name`: its variable, or the factory that creates it. */
 export type PythonApplication = {
   readonly module: string;
   readonly name: string;
+  readonly isFactory: boolean;
   readonly isAsync: boolean;
 };
 
-const usualNames = 'wsgi asgi app main server application api __init__ run index'.split(' ');
+const usualNames = ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__'];
 
-/** Searches the usual files, and then the others at the top. `packages`: the text of the project's list. */
+/** Searches the files with usual names, and then other ones. `packages`: the text of the project's list. */
 export function applicationIn(folder: Folder, packages: string): PythonApplication | null {
   const below = (dir: string): string[] =>
     folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
-  const usual = ['', ...below(''), ...below('src/')].flatMap((dir) =>
-    usualNames.map((one) => `${dir}${one}.py`),
-  );
-  // Beside a package.json, such a file may be a mere tool.
-  const paths = [...usual, ...(folder.text('package.json') === null ? programsAtTop(folder) : [])];
-  const files = paths.map((path) => ({ path, text: folder.text(path) ?? '' }));
-  for (const { path, text } of files) {
-    const module = moduleOf(path, text);
-    const [, name, kind] =
-      /^(\w+)(?:: *\w+)? *= *(?:\w+\.)?(Flask|Bottle|FastAPI|Starlette|Quart)\(/m.exec(text) ?? [];
-    if (name !== undefined) return { module, name, isAsync: kind !== 'Flask' && kind !== 'Bottle' };
-    // A factory that needs arguments can only be called by the project itself.
-    if (/^def create_app\(\s*(?:[)*]|[^,)]*=)/m.test(text) && /(?:Flask|FastAPI)\(/.test(text))
-      return { module, name: 'create_app()', isAsync: !text.includes('Flask(') };
-  }
-  if (!/flask|fastapi/i.test(packages)) return null;
-  for (const { path, text } of files) {
-    const name = /^(app|application)(?:: *\w+)? *= *(?:\w+\.)?[a-z]+_app(?:lication)?\(/m.exec(
-      text,
-    )?.[1];
-    if (name !== undefined)
-      return { module: moduleOf(path, text), name, isAsync: /fastapi/i.test(packages) };
-  }
+  const named = (names: readonly string[]): string[] =>
+    ['', ...below(''), ...below('src/')].flatMap((dir) => names.map((one) => `${dir}${one}.py`));
+  // A Node.js project or a static site may have a Python program as a mere tool.
+  const isOnlyPython = folder.text('package.json') === null && folder.text('index.html') === null;
+  for (const paths of [
+    named(usualNames),
+    named(['run', 'index']),
+    isOnlyPython ? programsAtTop(folder) : [],
+  ])
+    for (const find of [createdIn, assignedIn])
+      for (const path of paths) {
+        const text = folder.text(path) ?? '';
+        const found = find(text, packages);
+        if (found !== null) return { ...found, module: moduleOf(path, text) };
+      }
   return null;
+}
+
+type Found = Omit<PythonApplication, 'module'> | null;
+
+/** The application that a file creates with the class of its framework. */
+function createdIn(text: string): Found {
+  const [, name, kind] =
+    /^(\w+)(?:: *\w+)? *= *(?:\w+\.)?(Flask|Bottle|FastAPI|Starlette|Quart)\(/m.exec(text) ?? [];
+  if (name !== undefined)
+    return { name, isFactory: false, isAsync: kind !== 'Flask' && kind !== 'Bottle' };
+  // A factory that needs an argument can only be called by the project itself.
+  const hasFactory =
+    /^def create_app\((?!\s*\w+(?:: *[\w.]+)?\s*[,)])/m.test(text) && /(?:Flask|FastAPI)\(/.test(text);
+  return hasFactory ? { name: 'create_app', isFactory: true, isAsync: !text.includes('Flask(') } : null;
+}
+
+/** The application that a file gets from a function of the project. Only the packages tell its framework. */
+function assignedIn(text: string, packages: string): Found {
+  const name = /^(app|application)(?:: *\w+)? *= *(?:\w+\.)?[a-z]+_app(?:lication)?\(/m.exec(text)?.[1];
+  const isAsync = packages.includes('fastapi');
+  return name === undefined || isAsync === packages.includes('flask')
+    ? null
+    : { name, isFactory: false, isAsync };
 }
 
 function programsAtTop(folder: Folder): string[] {
@@ -46,37 +62,48 @@ function programsAtTop(folder: Folder): string[] {
 
 /** `src` is on the search path, but a file in it that has relative imports needs it as its package. */
 function moduleOf(path: string, text: string): string {
-  const isOfPackage = /^src\/\w+\.py$/.test(path) && /^\s*from \./m.test(text);
+  const isOfPackage = /^src\/\w+\.py$/.test(path) && /^from \./m.test(text);
   return (isOfPackage ? path : path.replace(/^src\//, ''))
     .replace(/(?:\/__init__)?\.py$/, '')
     .replaceAll('/', '.');
 }
 
-const serverCall = /^\w+\.run\(/;
+const serverCall = /^\s*(?:\w*app\w*|uvicorn|socketio|server)\.run\(/;
 
 /** Warns of a setup that only runs if a file is started as a program. `start` imports the application instead. */
-export function skippedSetup(
-  folder: Folder,
-  start: string,
-  { suggest, startCommand, migrateCommand }: RecipeOptions,
-): string[] {
+export function skippedSetup(folder: Folder, start: string, options: RecipeOptions): string[] {
+  const { suggest, startCommand, migrateCommand } = options;
   if ((startCommand ?? migrateCommand) !== undefined || !/^(?:guni|uvi)corn /.test(start)) return [];
   return programsAtTop(folder).flatMap((path) => {
     const lines = mainBlockOf(folder.text(path) ?? '');
     const end = lines.findIndex((one) => serverCall.test(one));
-    const setup = lines.slice(0, Math.max(0, end)).join('\n');
+    // A block that only has the server would be left empty.
+    const setup = lines
+      .slice(0, Math.max(0, end))
+      .join('\n')
+      .replace(/(?:\n.*:)+$/, '');
     const call = /[\w.]*(?:create|init|setup|migrat|makedirs|mkdir|db|table)[\w.]*\(/i.exec(
       setup.replaceAll('create_app(', ''),
     )?.[0];
     if (call === undefined) return [];
     const module = path.replace(/\.py$/, '');
-    const code = `import ${module} as m; exec(${JSON.stringify(setup)}, vars(m))`;
+    const command = `python -c ${shellWord(`import ${module} as m; exec(${JSON.stringify(setup)}, vars(m))`)}`;
+    const fix = mayDelete(folder, setup)
+      ? `They may delete data, so run them only once: ${execCommand(options)} web ${command}`
+      : `If they keep existing data, run them at each start: ${suggest(`--start-command ${shellWord(`${command} && ${start}`)}`)}`;
     return (
-      `${path} calls ${call}) under \`if __name__ == "__main__"\`, which a server for production skips. ` +
-      'If those lines keep existing data, run them at each start: ' +
-      suggest(`--start-command ${shellWord(`python -c ${shellWord(code)} && ${start}`)}`)
+      `${path} calls ${call}) under \`if __name__ == "__main__"\`, and a server for production skips those lines. ` +
+      `${fix}; to end this warning: ${suggest('--migrate-command none')}`
     );
   });
+}
+
+function mayDelete(folder: Folder, setup: string): boolean {
+  const files = pathsIn(folder).filter((one) => /\.(?:py|sql)$/.test(one) && !one.includes('test'));
+  return (
+    /drop|delete|remove|reset|unlink|rmtree/i.test(setup) ||
+    files.some((one) => /\bdrop(?: table|_all)\b/i.test(folder.text(one) ?? ''))
+  );
 }
 
 /** The lines under `if __name__ == "__main__"`, without their common indentation and without comments. */

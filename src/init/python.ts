@@ -1,4 +1,3 @@
-import { shellWord } from '../base/shell-word.ts';
 import { wantedDatabases } from '../model/app-options.ts';
 import { commandOf, isForDevelopment, portOfCommand, processesOf } from './command.ts';
 import { applicationIn, type PythonApplication, skippedSetup } from './python-application.ts';
@@ -104,11 +103,11 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const django = file === undefined && release !== undefined ? `Django~=${release}.0` : 'Django';
   const driver = Number(release) < 4.2 ? 'psycopg2-binary' : 'psycopg[binary]';
   const { isFormer = false } = options;
+  const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
   // Relative paths in the settings begin at manage.py.
-  const enter = isFormer || dir === '' ? '' : `env -C ${dir} `;
+  const enter = isFormer || dir === '' || own.start !== undefined ? '' : `env -C ${dir} `;
   const manage = enter === '' ? `python ${dir}manage.py` : `${enter}python manage.py`;
   const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
-  const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
   const start =
     own.start ?? `${enter}${gunicorn(twoProcesses)} 'django.core.wsgi:get_wsgi_application()'`;
   const migrate = `${manage} migrate --noinput`;
@@ -235,8 +234,11 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
 }
 
 /** The line that serves an application. */
-function startOf({ module, name, isAsync }: PythonApplication, { isFormer }: RecipeOptions): string {
+function startOf(
+  { module, name, isFactory, isAsync }: PythonApplication,
+  { isFormer }: RecipeOptions,
+): string {
   const target = `${module}:${name}`;
-  if (isAsync) return `${uvicorn} ${name.endsWith('()') ? `--factory ${target.slice(0, -2)}` : target}`;
-  return `${gunicorn(isFormer === true ? twoProcesses : oneProcess)} ${shellWord(target)}`;
+  if (isAsync) return `${uvicorn} ${isFactory ? '--factory ' : ''}${target}`;
+  return `${gunicorn(isFormer === true ? twoProcesses : oneProcess)} ${isFactory ? `'${target}()'` : target}`;
 }

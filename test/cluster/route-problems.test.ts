@@ -38,7 +38,8 @@ describe('a route', () => {
 
   test('counts one server error on each of two nodes, which is no problem, until the next version runs', () => {
     const world = deployed(route);
-    const seen = failing(world, { requests: [2], errors: [1] });
+    const twoMinutesAgo = [...Array.from({ length: 24 }, () => 0), 1];
+    const seen = failing(world, { requests: twoMinutesAgo, errors: twoMinutesAgo });
     const count = (name) => serverErrorsOf({ ...seen, view: world.view, nowMs: world.nowMs }, name);
     expect([kinds(world, seen), count('shop'), count('blog')]).toEqual([[], 2, 0]);
     world.up(deployment({ web: service({ ...route, command: ['mended'] }) }));

@@ -35,7 +35,7 @@ test('a refused TLS connection is not blamed on the port', () => {
 });
 
 test('a migration that is set is not asked for', () => {
-  const [advice] = failureAdvice('no such table: a', { suggest: String, migrateCommand: 'up' });
+  const [advice] = failureAdvice('no such table: a', { suggest: String, hasMigration: true });
   expect(advice).toMatch(/^(?!.*--migrate-command).*--volume PATH/);
 });
 

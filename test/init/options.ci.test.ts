@@ -153,7 +153,7 @@ test.for([
     { variables: { KEY: { value: 'x' } } },
   ],
   [
-    { 'a.js': 'export default { development: {} }' },
+    { 'db.js': 'export default { development: {} }' },
     'env set shop NODE_ENV=development',
     { variables: { NODE_ENV: { value: 'x' } } },
   ],

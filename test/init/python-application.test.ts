@@ -8,6 +8,9 @@ const made = (files, options = {}) =>
 const flask = 'app = Flask(__name__)\n';
 
 test.for([
+  [{ 'run.py': flask, 'web/app.py': flask }, / web.app:app$/],
+  [{ 'mock.py': flask, 'wsgi.py': 'app = create_app("a")' }, / wsgi:app$/],
+  [{ 'app.py': 'def create_app(a: dict[str, int] | None = None):\n  Flask()' }, /'app:create_app/],
   [{ 'todo.py': flask }, /^gunicorn .* todo:app$/],
   [{ 'shop/__init__.py': 'def create_app(config=None):\n  Flask()' }, / 'shop:create_app\(\)'$/],
   [
@@ -39,7 +42,7 @@ if __name__ == '__main__':
     _init_db("$tables")
     app.run(debug=True)
 `;
-  const word = made({ 'app.py': text }).warnings[0].split('--start-command ')[1];
+  const word = made({ 'app.py': text }).warnings[0].split(/--start-command |; to end/)[1];
   const script = `python() { printf '%s\\n' "$2"; }; gunicorn() { echo served; }; eval ${word}`;
   expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' })).toBe(
     String.raw`import app as m; exec("if not app:\n    _init_db('emptied')\n_init_db(\"$tables\")", vars(m))` +
@@ -65,4 +68,12 @@ test("Django's uploads get a warning until the user has decided whether they are
 test('Django runs in the directory of manage.py', () => {
   const { start } = made({ 'src/manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')" });
   expect(start).toMatch(/^env -C src\/ python manage.py collectstatic .* && env -C src\/ gunicorn /);
+});
+
+test('a setup that may drop tables is not suggested for each start', () => {
+  const main = "if __name__ == '__main__':\n  with app.app_context():\n    init_db()\n    app.run()";
+  const { warnings } = made({ 'app.py': flask + main, 'tables.sql': 'DROP TABLE a' });
+  expect(warnings).toEqual([
+    expect.stringMatching(/^(?!.*--start-command).*only once: flotilla compose exec/),
+  ]);
 });

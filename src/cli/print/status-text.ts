@@ -46,7 +46,7 @@ function serverErrorTexts({
 }: ClusterStatus): string[] {
   if (serverErrors === undefined || problems.some((one) => one.kind === 'route-failing')) return [];
   return [
-    `! ${counted(serverErrors, 'request')} got a server error (5xx) in the last five minutes, too few for an alarm.\n` +
+    `! ${counted(serverErrors, 'request')} got a server error (5xx) in the last five minutes.\n` +
       `    To see why: flotilla logs -p ${application?.name} --tail 50\n`,
   ];
 }

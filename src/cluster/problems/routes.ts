@@ -113,7 +113,7 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
   }
 }
 
-/** Counts the recent 5xx responses of an application's present version. A quiet site has too few for a problem. */
+/** Counts the recent 5xx responses of an application, but none from before a service's completed update. */
 export function serverErrorsOf(
   { view, histories, nowMs }: Pick<Facts, 'view' | 'histories' | 'nowMs'>,
   projectName: string,

@@ -35,8 +35,8 @@ const proof = { count: 3, ms: 10_000 };
 const proofBeforeBreakMs = 2_000;
 
 /**
- * The last period in which only the revision `id` has served. `revisions` begin with the newest, and those before `id`
- * have failed. Each of them needs a moment to be taken back, so a period that is too short yields to an earlier one.
+ * The last period in which only the revision `id` has served. `revisions` begin with the newest. Those that are newer
+ * than `id` have failed. If one was taken back only a moment ago, the period before its deployment is used.
  */
 export function periodOfVersion(
   revisions: readonly RevisionObject[],

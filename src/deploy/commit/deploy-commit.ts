@@ -190,15 +190,7 @@ const containerFailures = [
 ] as const;
 
 async function* rollOut(
-  {
-    projectName: project,
-    commit,
-    pushesImages,
-    trialMs,
-    isUpload,
-    variables,
-    options: given,
-  }: CommitJob,
+  { projectName: project, commit, pushesImages, trialMs, isUpload, variables }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -234,7 +226,10 @@ async function* rollOut(
     if (!containerFailures.some((code) => isAppError(error, code))) throw error;
     const subject = { owner: parentInName(project) ?? project, isUpload };
     const advice = isGenerated(loaded)
-      ? failureAdvice(messageOf(error), { ...given, suggest: (flags) => optionCommand(subject, flags) })
+      ? failureAdvice(messageOf(error), {
+          hasMigration: 'migrate' in loaded.deployment.project.services,
+          suggest: (flags) => optionCommand(subject, flags),
+        })
       : unusedVariablesAdvice(loaded.deployment.project, variables);
     for (const message of advice) yield { kind: 'warning', message, isForEnd: true };
     throw error;

@@ -42,6 +42,8 @@ def public_media(get_response):
     return respond
 
 if os.environ.get("DJANGO_PUBLIC_MEDIA") == "1" and globals().get("MEDIA_ROOT"):
+    if os.path.exists(os.path.join(MEDIA_ROOT, "manage.py")):
+        raise SystemExit("DJANGO_PUBLIC_MEDIA would publish the sources; give MEDIA_ROOT a directory of its own")
     MIDDLEWARE = [*MIDDLEWARE, "container_settings.public_media"]
 
 DATABASES = globals().get("DATABASES", {})

@@ -99,9 +99,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     );
   await context.out.write(`${name}\n`);
   if (!hasSubject && present !== undefined && source.kind === 'application')
-    await context.err.write(
-      `It still backs up ${source.name}. Each application needs a schedule of its own.\n`,
-    );
+    await context.err.write(`It backs up ${source.name}.\n`);
   if (cron === undefined)
     await context.err.write(
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
@@ -110,7 +108,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(nextSteps(name, plan.source));
 }
 
-/** Refuses to change the schedule of another application than the linked one, which would stay without a backup. */
+/** In a linked checkout, refuses to change another application's schedule. The user probably wants a new one. */
 function refuseOtherApplication(context: CliContext, name: string, source: Source | undefined): void {
   const linked = findLink(context)?.application;
   if (linked == null || source?.kind !== 'application' || source.name === linked) return;
