@@ -53,7 +53,7 @@ export function failureAdvice(
       : [
           `if the migration has failed, check its variables, or name another: ${suggest('--migrate-command COMMAND')}`,
         ]),
-    `if the generated file has the wrong port, name the right one: ${suggest('--port PORT')}`,
+    `if nothing answers on the port, name the right one: ${suggest('--port PORT')}`,
     `if the server needs other arguments, such as the host 0.0.0.0: ${suggest('--start-command COMMAND')}`,
   ];
 }

@@ -1,4 +1,4 @@
-import { textIn } from '../base/record.ts';
+import { textIn, textMapIn } from '../base/record.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { commandOf, isForDevelopment, isPlain, portOfCommand, processesOf } from './command.ts';
 import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './doubts.ts';
@@ -10,6 +10,7 @@ import {
   portIn,
   type Recipe,
   type RecipeOptions,
+  sourcesIn,
   unknownProject,
 } from './recipe.ts';
 import { siteRecipe } from './static-site.ts';
@@ -170,6 +171,7 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
   const needsTools =
     !/^node [\w./][\w./-]*$/.test(start) ||
     has('prisma') ||
+    importsTools(project) ||
     options.migrateCommand !== undefined ||
     migrationsIn(folder) !== null ||
     [...processesOf(folder).keys()].some((one) => one !== 'web');
@@ -204,6 +206,17 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
     notes: packages.notes,
     warnings: [],
   };
+}
+
+/** Whether the sources import a package that is only listed for development. */
+function importsTools({ folder, manifest }: NodeProject): boolean {
+  const tools = textMapIn(manifest, 'devDependencies');
+  return sourcesIn(folder)
+    .filter(({ path }) => !/^[^/]*(?:\.config|rc)\.\w+$/.test(path))
+    .flatMap(({ text }) => [
+      ...text.matchAll(/\b(?:require\(|from |import )['"]((?:@[\w.-]+\/)?[\w.-]+)/g),
+    ])
+    .some(([, name = '']) => Object.hasOwn(tools, name));
 }
 
 function searchPathOf({ workDir }: NodeProject): string {

@@ -535,3 +535,14 @@ test('a project with only a script for development is offered a command that wat
   });
   expect((await run(files, { startCommand: 'npm run dev' })).warnings).toContain('for development');
 });
+
+test.for([
+  ['src/settings.js', false],
+  ['eslint.config.js', true],
+] as const)('if %s imports a package for development, pruning is %s', async ([path, isPruned]) => {
+  const files = {
+    'package.json': { scripts: { start: 'node a.js' }, devDependencies: { dotenv: '1' } },
+    [path]: "import 'dotenv/config'",
+  };
+  expect((await run(files)).services.web.build.dockerfile_inline.includes('npm prune')).toBe(isPruned);
+});
