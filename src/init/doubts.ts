@@ -93,7 +93,13 @@ export function migrationsIn(
   const paths = pathsIn(folder);
   for (const [pattern, command] of migrationSigns) {
     const sign = paths.find((one) => pattern.test(one));
-    if (sign !== undefined) return { sign, command };
+    if (sign === undefined) continue;
+    // A script with the name of the tool gives it what it needs, such as a loader for TypeScript.
+    const [tool = '', ...words] = command.split(' ');
+    return {
+      sign,
+      command: tool in scriptsOf(folder) ? `npm run ${tool} -- ${words.join(' ')}` : command,
+    };
   }
   return null;
 }

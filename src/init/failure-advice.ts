@@ -46,13 +46,15 @@ export function failureAdvice(
     advice.push(
       `the server may not write to ${dir}. If that is for its data: ${suggest(`--volume ${shellWord(dir)}`)}`,
     );
-  if (advice.length > 0) return advice;
-  return [
-    ...(!hasMigration
-      ? []
-      : [
+  const ofMigration =
+    hasMigration && !missingTable.test(failure)
+      ? [
           `if the migration has failed, check its variables, or name another: ${suggest('--migrate-command COMMAND')}`,
-        ]),
+        ]
+      : [];
+  if (advice.length > 0) return [...ofMigration, ...advice];
+  return [
+    ...ofMigration,
     `if nothing answers on the port, name the right one: ${suggest('--port PORT')}`,
     `if the server needs other arguments, such as the host 0.0.0.0: ${suggest('--start-command COMMAND')}`,
   ];

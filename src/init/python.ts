@@ -145,15 +145,14 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     }),
     generates: !isFormer || /^SECRET_KEY\s*=\s*['"]/m.test(settings) ? ['DJANGO_SECRET_KEY'] : [],
     volumes: hasSqlServer || !mayUseSqlite(settings) ? [] : ['/data'],
-    warnings: [...own.warnings, ...unservedUploads(settings, options)],
+    warnings: [
+      ...own.warnings,
+      ...unservedUploads(settings, options),
+      ...unusedDatabase(folder, dir, options),
+    ],
     notes: [
       ...(hasOnlyAdmin
         ? ['DEBUG is off in the container, so a new project only has the page /admin/.']
-        : []),
-      ...(folder.names(`${dir}.`).includes('db.sqlite3')
-        ? [
-            `The project's ${dir}db.sqlite3 is not used: a new application starts with an empty database.`,
-          ]
         : []),
       ...(file === undefined
         ? ['There is no requirements.txt, so the image only gets Django and its server.']
@@ -169,6 +168,16 @@ function unservedUploads(settings: string, { owner, variables = [] }: RecipeOpti
   return [
     "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT. If every visitor may " +
       `download them: flotilla env set ${owner ?? 'APP'} ${name}=1; the value 0 only ends this warning`,
+  ];
+}
+
+/** Warns that a committed database is left out. Every reader of the repository would know its accounts. */
+function unusedDatabase(folder: Folder, dir: string, { owner }: RecipeOptions): string[] {
+  if (owner === undefined || !folder.names(`${dir}.`).includes('db.sqlite3')) return [];
+  return [
+    `the rows and accounts in the repository's ${dir}db.sqlite3 are not used. To create an account: ` +
+      `flotilla exec -it -p ${owner} web python ${dir}manage.py createsuperuser; ` +
+      'to end this warning, remove that file from git',
   ];
 }
 

@@ -546,3 +546,17 @@ test.for([
   };
   expect((await run(files)).services.web.build.dockerfile_inline.includes('npm prune')).toBe(isPruned);
 });
+
+test("a laptop's compose file stays left out once the application has an override file", async () => {
+  const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
+  const { services, warnings } = await run({ ...server, ...laptop }, { dir: '.', override });
+  expect([Object.keys(services).sort(), warnings]).toEqual([['db', 'web'], '']);
+});
+
+test("a migration is suggested with the project's script for its tool", async () => {
+  const files = {
+    'package.json': { scripts: { start: 'node a', knex: 'tsx cli.js' } },
+    'knexfile.ts': '',
+  };
+  expect((await run(files)).warnings).toContain("--migrate-command 'npm run knex -- migrate:latest'");
+});

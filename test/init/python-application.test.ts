@@ -77,3 +77,11 @@ test('a setup that may drop tables is not suggested for each start', () => {
     expect.stringMatching(/^(?!.*--start-command).*only once: flotilla compose exec/),
   ]);
 });
+
+test("Django's committed database gets a warning that says how to get an account", () => {
+  const { warnings } = made(
+    { 'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')", 'db.sqlite3': '' },
+    { owner: 'shop' },
+  );
+  expect(warnings).toEqual([expect.stringContaining('-p shop web python manage.py createsuperuser')]);
+});

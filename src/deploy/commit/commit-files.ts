@@ -1,4 +1,4 @@
-import { basename, relative } from 'node:path';
+import { basename } from 'node:path';
 import type { Client } from '../../api/client.ts';
 import { readRevision } from '../../api/revisions.ts';
 import { AppError } from '../../base/app-error.ts';
@@ -10,7 +10,6 @@ import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
-import { findProject } from '../read-project.ts';
 import { sourceFolder } from '../source-folder.ts';
 import {
   asksToGenerate,
@@ -18,7 +17,7 @@ import {
   type RunOptions,
   withGeneratedFile,
 } from './generated-file.ts';
-import { withOwnFile } from './own-file.ts';
+import { committedFiles, withOwnFile } from './own-file.ts';
 import { withSettledOptions } from './settle-options.ts';
 
 type Asking = {
@@ -72,8 +71,7 @@ async function* findFiles(
       };
     return yield* generating;
   }
-  const atTop =
-    dir === '.' ? findProject(source, source).input.files.map((one) => relative(source.cwd, one)) : [];
+  const atTop = dir === '.' ? committedFiles(source) : [];
   const found =
     atTop.length > 0
       ? atTop

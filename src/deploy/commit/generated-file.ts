@@ -52,7 +52,7 @@ export async function* withGeneratedFile(
         })
       : asBefore(top, former, options);
   const lines = [
-    `${asksToGenerate(source) ? '' : 'The commit has no compose file. '}Found ${title}`,
+    `${asksToGenerate(source) || given.dir !== undefined ? '' : 'The commit has no compose file. '}Found ${title}`,
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     compose.trimEnd().replace(/^(?=.)/gm, '    '),

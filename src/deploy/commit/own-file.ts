@@ -10,14 +10,18 @@ import { findProject } from '../read-project.ts';
 import { sourceFolder } from '../source-folder.ts';
 import { type ChosenFiles, dotenvWarnings, type RunOptions, variablesIn } from './generated-file.ts';
 
+/** The compose files of a checkout that a deployment would read, without the stored override file. */
+export function committedFiles(source: ProjectSource): string[] {
+  const own = { ...source, override: undefined };
+  return findProject(own, own).input.files.map((one) => relative(source.cwd, one));
+}
+
 /** Takes the project's own compose files, and warns of what doesn't suit production. */
 export async function* withOwnFile(source: ProjectSource, options: RunOptions): Reporting<ChosenFiles> {
   const folder = sourceFolder(source.cwd);
   // With a slash in its path, a file that can't be read counts as missing.
   const top = { ...folder, text: (path: string) => folder.text(`./${path}`) };
-  const texts = findProject(source, source).input.files.map(
-    (one) => top.text(relative(source.cwd, one)) ?? '',
-  );
+  const texts = committedFiles(source).map((one) => top.text(one) ?? '');
   const built = texts.flatMap(writtenServices).filter((one) => 'build' in one);
   const variables = [
     ...Object.keys(source.variables ?? {}),
@@ -25,7 +29,8 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
   ];
   // Another file may replace a command.
   const commands =
-    texts.length > 1
+    texts.length > 1 ||
+    writtenServices(source.override ?? '').some((one) => 'command' in one && !('image' in one))
       ? []
       : built.flatMap((one) => ('profiles' in one ? [] : [one['command']].flat().join(' ')));
   const toGenerate = `to generate a compose file instead: ${options.suggest('--file none')}`;
