@@ -4,6 +4,7 @@ import { withAdditions } from '../spec/print/add-to-file.ts';
 import { commandOf } from './command.ts';
 import { databaseFiles, urlParts } from './databases.ts';
 import {
+  exampleDotenvIn,
   folderBelow,
   type Recipe,
   type RecipeOptions,
@@ -93,7 +94,10 @@ function databaseVariables(options: RecipeOptions): string {
     /^\w+(?:HOST|HOSTNAME|SERVER)(?= *= *['"]?(?!127\.)[\w-]+\.)/gm,
   );
   const given = [...variables, ...(hosts ?? [])];
-  const read = variablesReadIn(folder).map((one) => one.name);
+  // A library for settings reads variables that only the example names.
+  const example = exampleDotenvIn(folder);
+  const ofExample = example === undefined ? null : folder.text(example)?.match(/^\w+(?= *=)/gm);
+  const read = [...variablesReadIn(folder).map((one) => one.name), ...(ofExample ?? [])];
   const parts = wantedDatabases(options).flatMap(({ kind, variable }) =>
     variable === undefined ? urlParts(kind, { read, given }) : [],
   );

@@ -130,6 +130,15 @@ export function variablesReadIn(
   ]);
 }
 
+/** The file that shows what belongs into the project's .env. */
+export function exampleDotenvIn(folder: Folder): string | undefined {
+  return folder
+    .names('.')
+    .find((one) =>
+      /^\.?env[.-](?:example|sample|template|dist)$|^\.?(?:example|sample)\.env$/.test(one),
+    );
+}
+
 /** The beginning of a command that runs a program in one of the application's services, and passes its input on. */
 export function execCommand({ owner }: GenerateOptions): string {
   return owner === undefined ? 'flotilla compose exec -T' : `flotilla exec -i -p ${owner}`;

@@ -560,3 +560,11 @@ test("a migration is suggested with the project's script for its tool", async ()
   };
   expect((await run(files)).warnings).toContain("--migrate-command 'npm run knex -- migrate:latest'");
 });
+
+test('an added database fills the variables that only the example names', async () => {
+  const { services, warnings } = await run(
+    { ...server, '.env.example': 'DB_HOST=localhost' },
+    { databases: ['postgres'] },
+  );
+  expect([services.web.environment.DB_HOST, warnings]).toEqual(['db', '']);
+});

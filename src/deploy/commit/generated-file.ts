@@ -4,7 +4,13 @@ import { isSecretName } from '../../base/hide-secrets.ts';
 import { isRecord, textIn, textMapIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
-import { type Folder, folderBelow, type GenerateOptions, variablesReadIn } from '../../init/recipe.ts';
+import {
+  exampleDotenvIn,
+  type Folder,
+  folderBelow,
+  type GenerateOptions,
+  variablesReadIn,
+} from '../../init/recipe.ts';
 import { appOptionRows, isNoFile, wantedDatabases } from '../../model/app-options.ts';
 import { generatedName, isLinkedFile, keepDataKey } from '../../model/generated-keys.ts';
 import { databaseNames } from '../../model/revisions/override.ts';
@@ -184,11 +190,7 @@ export function dotenvWarnings(
       : `production gets ${names.join(', ')} from the repository's ${path}.${keys} To replace a value: ${set}`;
   });
   const folder = folderBelow(top, dir);
-  const example = folder
-    .names('.')
-    .find((one) =>
-      /^\.?env[.-](?:example|sample|template|dist)$|^\.?(?:example|sample)\.env$/.test(one),
-    );
+  const example = exampleDotenvIn(folder);
   const given = ['NODE_ENV', 'HOST', 'PORT', 'HOME', 'PATH', ...known, ...namesIn(folder.text('.env'))];
   const ofExample = example === undefined ? [] : namesIn(folder.text(example));
   const ofCode = variablesReadIn(folder).flatMap(({ name, isNeeded }) =>
