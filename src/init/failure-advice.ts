@@ -14,6 +14,8 @@ const refusedTls =
   /server does not support (?:SSL|secure)|rejected SSL upgrade|self[- ]signed certificate/i;
 /** The words of Node.js and Python. */
 const missingModule = /Cannot find (?:module|package)|MODULE_NOT_FOUND|ModuleNotFoundError/;
+/** How Node.js and Python print an exception. The port is then not the cause. */
+const exception = /^\s*[\w.]*Error: (?!.*(?:listen|[Aa]ddress))/m;
 
 /** The options that may correct a generated application. `failure` quotes its output. */
 export function failureAdvice(
@@ -52,7 +54,7 @@ export function failureAdvice(
           `if the migration has failed, check its variables, or name another: ${suggest('--migrate-command COMMAND')}`,
         ]
       : [];
-  if (advice.length > 0) return [...ofMigration, ...advice];
+  if (advice.length > 0 || exception.test(failure)) return [...ofMigration, ...advice];
   return [
     ...ofMigration,
     `if nothing answers on the port, name the right one: ${suggest('--port PORT')}`,

@@ -176,7 +176,7 @@ function unusedDatabase(folder: Folder, dir: string, { owner }: RecipeOptions): 
   if (owner === undefined || !folder.names(`${dir}.`).includes('db.sqlite3')) return [];
   return [
     `the rows and accounts in the repository's ${dir}db.sqlite3 are not used. To create an account: ` +
-      `flotilla exec -it -p ${owner} web python ${dir}manage.py createsuperuser; ` +
+      `flotilla exec -i -t -p ${owner} web python ${dir}manage.py createsuperuser; ` +
       'to end this warning, remove that file from git',
   ];
 }

@@ -15,6 +15,7 @@ test.for([
   ["ENOENT: no such file or directory, open '/app/dist/index.html'", general],
   ["Error: Cannot find module 'webpack'", ['--start-command COMMAND']],
   ["ModuleNotFoundError: No module named 'a'", ['--start-command COMMAND']],
+  ['Error: Invalid environment variables', []],
 ] as const)('%s suggests %j', ([failure, flags]) => {
   const advice = failureAdvice(failure, { suggest: (one) => `<${one}>` });
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
