@@ -62,10 +62,13 @@ export function failureAdvice(
   ];
 }
 
+export function isFailedBuildStep(error: unknown): boolean {
+  return isAppError(error, 'ENGINE_BUILD_FILES') || isAppError(error, 'ENGINE_BUILD_RUN');
+}
+
 /** For a generated application whose build has failed in the repository's own Dockerfile. */
 export function buildAdvice(error: unknown, { services }: Project): string[] {
-  const isOfStep = isAppError(error, 'ENGINE_BUILD_FILES') || isAppError(error, 'ENGINE_BUILD_RUN');
-  if (!isOfStep || services['web']?.build?.dockerfile_inline !== undefined) return [];
+  if (!isFailedBuildStep(error) || services['web']?.build?.dockerfile_inline !== undefined) return [];
   return [
     "the build uses the repository's own Dockerfile. If you remove or rename that file, " +
       'Flotilla generates one for Node.js, Python or a static site',

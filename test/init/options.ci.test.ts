@@ -568,3 +568,11 @@ test('an added database fills the variables that only the example names', async 
   );
   expect([services.web.environment.DB_HOST, warnings]).toEqual(['db', '']);
 });
+
+test('a compose file that only builds the project in a profile names that profile', async () => {
+  const files = {
+    'compose.yaml': 'services: {db: {image: postgres}, web: {build: ., profiles: [dev, app]}}',
+  };
+  expect((await run(files)).warnings).toContain('git update shop --profile app');
+  expect((await run(files, { variables: { COMPOSE_PROFILES: { value: 'app' } } })).warnings).toBe('');
+});

@@ -1,6 +1,11 @@
 import { listRevisions } from '../../api/projects.ts';
 import { isAppError, messageOf } from '../../base/app-error.ts';
-import { buildAdvice, failureAdvice, unusedVariablesAdvice } from '../../init/failure-advice.ts';
+import {
+  buildAdvice,
+  failureAdvice,
+  isFailedBuildStep,
+  unusedVariablesAdvice,
+} from '../../init/failure-advice.ts';
 import { unrunMigrations } from '../../init/unrun-migrations.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
@@ -100,9 +105,29 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     if (isGenerated(loaded))
       for (const message of buildAdvice(error, loaded.deployment.project))
         yield { kind: 'warning', message, isForEnd: true };
+    else if (isFailedBuildStep(error)) yield* offerGeneratedFile(job, access);
     throw access.signal?.aborted === true ? access.signal.reason : error;
   }
   yield* rollOut(job, { loaded: newest, candidates }, { ...access, signal: undefined });
+}
+
+/** Suggests a generated file for an application that has never run, and whose file the user has not chosen. */
+async function* offerGeneratedFile(
+  { projectName: project, files, isUpload, variables }: CommitJob,
+  { client }: Access,
+): Reporting {
+  if (
+    files.length > 0 ||
+    isPreview(project, variables) ||
+    (await client.call(listRevisions, { project })).length > 0
+  )
+    return;
+  const command = optionCommand({ owner: project, isUpload }, '--file none');
+  yield {
+    kind: 'warning',
+    message: `if the repository's compose file is outdated, generate one: ${command}`,
+    isForEnd: true,
+  };
 }
 
 function isGenerated({ source }: LoadedProject): boolean {

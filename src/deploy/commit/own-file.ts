@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { shellWord } from '../../base/shell-word.ts';
 import { isForDevelopment } from '../../init/command.ts';
 import { keysInSources } from '../../init/doubts.ts';
 import { appOptionRows } from '../../model/app-options.ts';
@@ -51,6 +52,7 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
           `the compose file seems to start a server for development (${line}); ` +
           `move that command into compose.override.yaml; or ${toGenerate}`,
       ),
+    ...(top.text('.env')?.includes('COMPOSE_PROFILES') ? [] : unusedProfile(built, source, options)),
     ...(built.length === 0 ? [] : keysInSources(top, {}, { variables })),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
       ? dotenvWarnings(top, variables, options)
@@ -58,4 +60,21 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
   ];
   for (const message of warnings) yield { kind: 'warning', message, isForEnd: true };
   return { source };
+}
+
+/** Warns if each service that builds the project has a profile, and the user has chosen none. */
+function unusedProfile(
+  built: readonly Readonly<Record<string, unknown>>[],
+  { profile = [], variables, leftOut = [] }: ProjectSource,
+  { suggest }: RunOptions,
+): string[] {
+  const lists = built.map(({ profiles }): unknown[] => (Array.isArray(profiles) ? profiles : []));
+  const isChosen = profile.length > 0 || variables?.['COMPOSE_PROFILES'] !== undefined;
+  if (isChosen || built.length <= leftOut.length || lists.some((one) => one.length === 0)) return [];
+  const names = [...new Set(lists.flat().map(String))];
+  const likely = names.find((one) => !/dev|test/.test(one)) ?? 'NAME';
+  return [
+    `the project's own code is not deployed, because its services need a profile (${names.join(', ')}): ` +
+      suggest(`--profile ${shellWord(likely)}`),
+  ];
 }

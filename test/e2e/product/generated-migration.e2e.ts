@@ -16,10 +16,13 @@ async function ok(line: string): Promise<string> {
 
 test("the run says how the server gets the migration's database", async () => {
   cwd = world.project({
-    'compose.yaml': 'services: {dev: {build: .}}',
+    'compose.yaml': 'services: {dev: {build: old}}',
+    'old/Dockerfile': 'FROM busybox\nCOPY gone .\n',
     Dockerfile: 'FROM busybox\nCMD ["sleep", "1000"]\n',
     Procfile: 'release: mkdir -p /rows && echo tables >/rows/a.db',
   });
+  const first = await world.run(['deploy', '-p', 'links'], { cwd, timeoutMs: 180_000 });
+  expect(first.stdout + first.stderr).toContain('generate one: flotilla deploy --file none');
   const [, fix] = /server lacks its tables.*: flotilla (.*)/.exec(
     await ok('deploy -p links --file none'),
   );
