@@ -96,6 +96,23 @@ export function volatileDatabases(folder: Folder, { volumes = [], suggest }: Rec
   return [];
 }
 
+/** How SQL, SQLAlchemy, Sequelize and TypeORM drop tables. */
+export const tableDrop: RegExp =
+  /\bdrop(?: table|_all)\b|\.sync\(\s*\{\s*force: *true|\bdropSchema: *true/i;
+const ofTools =
+  /migrat|versions\/|seed|populate|reset|setup|scripts?\/|commands?\b|\bcli\b|manage|(?:init|create)[-_]?db/i;
+
+/** Warns of the server's own code if it drops tables. Many examples do that at each start. */
+export function droppedTables(folder: Folder): string[] {
+  const { path, text = '' } =
+    sourcesIn(folder).find((one) => !ofTools.test(one.path) && tableDrop.test(one.text)) ?? {};
+  if (path === undefined) return [];
+  return [
+    `${path}:${text.slice(0, text.search(tableDrop)).split('\n').length} drops tables. If that runs when the server ` +
+      'starts, each deployment and each restart deletes their rows; move it into a script of its own',
+  ];
+}
+
 /** The lines with which a script chooses a database of its own. Both JavaScript and grep read this pattern. */
 const ownDatabase = String.raw`^((create|drop) database|use|\\c|\\connect) `;
 

@@ -3,6 +3,7 @@ import { shellWord } from '../base/shell-word.ts';
 import { isForDevelopment } from './command.ts';
 import { missingDataDirs } from './data-paths.ts';
 import {
+  droppedTables,
   localDatabases,
   missingDatabases,
   unloadedSchema,
@@ -59,6 +60,7 @@ export function doubtsOf(
       : setupScripts(folder, recipe, options)),
     ...missingDatabases(folder, options),
     ...localDatabases(folder),
+    ...droppedTables(folder),
     ...missingProduction(folder, recipe, options),
     ...volatileDatabases(folder, options),
     ...(recipe.dockerfile === null ? [] : ungeneratedClient(folder, recipe, options)),

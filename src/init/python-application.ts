@@ -1,4 +1,5 @@
 import { shellWord } from '../base/shell-word.ts';
+import { tableDrop } from './database-doubts.ts';
 import { execCommand, type Folder, pathsIn, type RecipeOptions } from './recipe.ts';
 
 /** An application of WSGI or ASGI in the sources. `name`: its variable, or the factory that creates it. */
@@ -102,7 +103,7 @@ function mayDelete(folder: Folder, setup: string): boolean {
   const files = pathsIn(folder).filter((one) => /\.(?:py|sql)$/.test(one) && !one.includes('test'));
   return (
     /drop|delete|remove|reset|unlink|rmtree/i.test(setup) ||
-    files.some((one) => /\bdrop(?: table|_all)\b/i.test(folder.text(one) ?? ''))
+    files.some((one) => tableDrop.test(folder.text(one) ?? ''))
   );
 }
 

@@ -576,3 +576,9 @@ test('a compose file that only builds the project in a profile names that profil
   expect((await run(files)).warnings).toContain('git update shop --profile app');
   expect((await run(files, { variables: { COMPOSE_PROFILES: { value: 'app' } } })).warnings).toBe('');
 });
+
+test('a server that drops its tables gets a warning, and a script for that gets none', async () => {
+  const text = '\nsequelize.sync({ force: true })';
+  expect((await run({ ...server, 'a.js': text })).warnings).toContain('a.js:2 drops tables');
+  expect((await run({ ...server, 'scripts/a.js': text })).warnings).toBe('');
+});

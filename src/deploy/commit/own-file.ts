@@ -1,6 +1,7 @@
 import { relative } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { isForDevelopment } from '../../init/command.ts';
+import { droppedTables } from '../../init/database-doubts.ts';
 import { keysInSources } from '../../init/doubts.ts';
 import { appOptionRows } from '../../model/app-options.ts';
 import { keepDataKey } from '../../model/generated-keys.ts';
@@ -53,7 +54,7 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
           `move that command into compose.override.yaml; or ${toGenerate}`,
       ),
     ...(top.text('.env')?.includes('COMPOSE_PROFILES') ? [] : unusedProfile(built, source, options)),
-    ...(built.length === 0 ? [] : keysInSources(top, {}, { variables })),
+    ...(built.length === 0 ? [] : [...keysInSources(top, {}, { variables }), ...droppedTables(top)]),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
       ? dotenvWarnings(top, variables, options)
       : []),
