@@ -202,7 +202,7 @@ const keyInSource = new RegExp(
 export function keysInSources(
   folder: Folder,
   { generates = [] }: Pick<Recipe, 'generates'>,
-  { variables = [] }: Pick<RecipeOptions, 'variables'>,
+  { variables = [], owner = 'APP' }: Pick<RecipeOptions, 'variables' | 'owner'>,
 ): string[] {
   const isReplaced = [...generates, ...variables].includes('DJANGO_SECRET_KEY');
   const found = sourcesIn(folder).flatMap(({ path, text }) =>
@@ -217,7 +217,7 @@ export function keysInSources(
           : `store a random ${variable}`;
       return (
         `${path}:${text.slice(0, index).split('\n').length} has a secret key, with which every reader of the ` +
-        `repository could forge sessions; ${fix} with flotilla env set --secret`
+        `repository could forge sessions; ${fix} with flotilla env set ${owner} --secret ${variable ?? 'KEY'}=VALUE`
       );
     }),
   );

@@ -54,7 +54,9 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
           `move that command into compose.override.yaml; or ${toGenerate}`,
       ),
     ...(top.text('.env')?.includes('COMPOSE_PROFILES') ? [] : unusedProfile(built, source, options)),
-    ...(built.length === 0 ? [] : [...keysInSources(top, {}, { variables }), ...droppedTables(top)]),
+    ...(built.length === 0
+      ? []
+      : [...keysInSources(top, {}, { ...options, variables }), ...droppedTables(top)]),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
       ? dotenvWarnings(top, variables, options)
       : []),
