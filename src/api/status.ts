@@ -23,7 +23,7 @@ const clusterStatus = named(
   'The applications with their containers and URLs, all that is wrong, and what the nodes use. `usage` is null for a ' +
     'node that is down, slow or of version 0.2. `ready`: the desired containers that are healthy and listen on ' +
     'the ports of their routes. `isUnknown`: the counts may be outdated, because there is no quorum or a node has ' +
-    'not answered. `serverErrors`: the 5xx responses of the last five minutes, or since a later update.',
+    'not answered. `serverErrors`: the 5xx responses of the last five minutes, but none from before an update.',
   object({
     applications: listOf(
       object({

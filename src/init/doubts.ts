@@ -96,11 +96,14 @@ export function migrationsIn(
   for (const [pattern, command] of migrationSigns) {
     const sign = paths.find((one) => pattern.test(one));
     if (sign === undefined) continue;
-    // A script with the name of the tool gives it what it needs, such as a loader for TypeScript.
+    // A script that only calls the tool gives it what it needs, such as a loader for TypeScript.
     const [tool = '', ...words] = command.split(' ');
+    const isWrapped = new RegExp(String.raw`^[^&;|]*\b${tool}(?:/\S+)?$`).test(
+      scriptsOf(folder)[tool] ?? '',
+    );
     return {
       sign,
-      command: tool in scriptsOf(folder) ? `npm run ${tool} -- ${words.join(' ')}` : command,
+      command: isWrapped ? `npm run ${tool} -- ${words.join(' ')}` : command,
     };
   }
   return null;
@@ -217,7 +220,8 @@ export function keysInSources(
           : `store a random ${variable}`;
       return (
         `${path}:${text.slice(0, index).split('\n').length} has a secret key, with which every reader of the ` +
-        `repository could forge sessions; ${fix} with flotilla env set ${owner} --secret ${variable ?? 'KEY'}=VALUE`
+        `repository could forge sessions; ${fix} with flotilla env set ${owner} --secret ` +
+        `${variable ?? 'KEY'}="$(openssl rand -hex 24)"`
       );
     }),
   );

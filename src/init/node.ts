@@ -135,7 +135,13 @@ function entryOf({ folder, manifest, scripts }: NodeProject, lines: string): str
 
 /** A command to suggest, which runs the file that a script for development watches. */
 function likelyStartOf({ folder, manifest, scripts, has }: NodeProject): string {
-  const words = [scripts['start'], scripts['dev'], folder.text('nodemon.json'), textIn(manifest, 'main')]
+  const words = [
+    scripts['start'],
+    scripts['dev'],
+    ...Object.values(scripts).filter(isForDevelopment),
+    folder.text('nodemon.json'),
+    textIn(manifest, 'main'),
+  ]
     .join(' ')
     .split(/[\s"']+/);
   const file = words.find(

@@ -1,4 +1,5 @@
 import { shellWord } from '../base/shell-word.ts';
+import { processesOf } from './command.ts';
 import { tableDrop } from './database-doubts.ts';
 import { execCommand, type Folder, pathsIn, type RecipeOptions } from './recipe.ts';
 
@@ -13,19 +14,21 @@ export type PythonApplication = {
 const usualNames = ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__'];
 
 /** Searches the files with usual names, and then other ones. `packages`: the text of the project's list. */
-export function applicationIn(folder: Folder, packages: string): PythonApplication | null {
+export function applicationIn(
+  folder: Folder,
+  packages: string,
+  { isFormer }: RecipeOptions,
+): PythonApplication | null {
   const below = (dir: string): string[] =>
     folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
   const named = (names: readonly string[]): string[] =>
     ['', ...below(''), ...below('src/')].flatMap((dir) => names.map((one) => `${dir}${one}.py`));
   // A Node.js project or a static site may have a Python program as a mere tool.
   const isOnlyPython = folder.text('package.json') === null && folder.text('index.html') === null;
-  for (const paths of [
-    named(usualNames),
-    named(['run', 'index']),
-    isOnlyPython ? programsAtTop(folder) : [],
-  ])
-    for (const find of [createdIn, assignedIn])
+  const others =
+    isFormer === true ? [] : [named(['run', 'index']), isOnlyPython ? programsAtTop(folder) : []];
+  for (const paths of [named(usualNames), ...others])
+    for (const find of isFormer === true ? [createdIn] : [createdIn, assignedIn])
       for (const path of paths) {
         const text = folder.text(path) ?? '';
         const found = find(text, packages);
@@ -44,7 +47,8 @@ function createdIn(text: string): Found {
     return { name, isFactory: false, isAsync: kind !== 'Flask' && kind !== 'Bottle' };
   // A factory that needs an argument can only be called by the project itself.
   const hasFactory =
-    /^def create_app\((?!\s*\w+(?:: *[\w.]+)?\s*[,)])/m.test(text) && /(?:Flask|FastAPI)\(/.test(text);
+    /^def create_app\((?!\s*\w+(?::(?:[^=,()[\]]|\[[^=()]*\])+)?\s*[,)])/m.test(text) &&
+    /(?:Flask|FastAPI)\(/.test(text);
   return hasFactory ? { name: 'create_app', isFactory: true, isAsync: !text.includes('Flask(') } : null;
 }
 
@@ -69,20 +73,25 @@ function moduleOf(path: string, text: string): string {
     .replaceAll('/', '.');
 }
 
-const serverCall = /^\s*(?:\w*app\w*|uvicorn|socketio|server)\.run\(/;
+const serverCall = /^\s*(?!subprocess\.|asyncio\.)\w+\.run\(/;
 
 /** Warns of a setup that only runs if a file is started as a program. `start` imports the application instead. */
 export function skippedSetup(folder: Folder, start: string, options: RecipeOptions): string[] {
   const { suggest, startCommand, migrateCommand } = options;
-  if ((startCommand ?? migrateCommand) !== undefined || !/^(?:guni|uvi)corn /.test(start)) return [];
+  if (
+    (startCommand ?? migrateCommand ?? processesOf(folder).get('release')) !== undefined ||
+    !/^(?:guni|uvi)corn /.test(start)
+  )
+    return [];
   return programsAtTop(folder).flatMap((path) => {
     const lines = mainBlockOf(folder.text(path) ?? '');
     const end = lines.findIndex((one) => serverCall.test(one));
-    // A block that only has the server would be left empty.
+    // Cutting off the server's call may leave a block without a body, or a `try` without its end.
     const setup = lines
       .slice(0, Math.max(0, end))
       .join('\n')
-      .replace(/(?:\n.*:)+$/, '');
+      .replace(/(?:\n.*:)+$/, '')
+      .replace(/\btry:(?![^]*\b(?:except|finally)\b)/g, 'if True:');
     const call = /[\w.]*(?:create|init|setup|migrat|makedirs|mkdir|db|table)[\w.]*\(/i.exec(
       setup.replaceAll('create_app(', ''),
     )?.[0];
@@ -101,8 +110,14 @@ export function skippedSetup(folder: Folder, start: string, options: RecipeOptio
 
 function mayDelete(folder: Folder, setup: string): boolean {
   const files = pathsIn(folder).filter((one) => /\.(?:py|sql)$/.test(one) && !one.includes('test'));
+  const functions = files.flatMap((one) => [
+    ...(folder.text(one) ?? '').matchAll(/^def (\w+\().*(?:\n(?:[ \t].*)?)*/gm),
+  ]);
+  const called = functions.flatMap(([body, name = '']) =>
+    setup.includes(name) ? body.replace(/on delete/gi, '') : [],
+  );
   return (
-    /drop|delete|remove|reset|unlink|rmtree/i.test(setup) ||
+    /drop|delete|remove|reset|unlink|rmtree/i.test([setup, ...called].join()) ||
     files.some((one) => tableDrop.test(folder.text(one) ?? ''))
   );
 }

@@ -211,7 +211,7 @@ function ownStartOf(
 function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Infinity);
   const packages = pythonPackagesOf(folder, version);
-  const found = applicationIn(folder, packages.listed);
+  const found = applicationIn(folder, packages.listed, options);
   if (packages.file === undefined) {
     if (found === null) return null;
     throw unknownProject(

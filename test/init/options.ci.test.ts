@@ -555,10 +555,12 @@ test("a laptop's compose file stays left out once the application has an overrid
 
 test("a migration is suggested with the project's script for its tool", async () => {
   const files = {
-    'package.json': { scripts: { start: 'node a', knex: 'tsx cli.js' } },
+    'package.json': { scripts: { start: 'node a', knex: 'tsx knex/cli.js' } },
     'knexfile.ts': '',
   };
   expect((await run(files)).warnings).toContain("--migrate-command 'npm run knex -- migrate:latest'");
+  files['package.json'].scripts.knex = 'knex migrate:rollback && knex';
+  expect((await run(files)).warnings).toContain("--migrate-command 'knex migrate:latest'");
 });
 
 test('an added database fills the variables that only the example names', async () => {
@@ -581,4 +583,9 @@ test('a server that drops its tables gets a warning, and a script for that gets 
   const text = '\nsequelize.sync({ force: true })';
   expect((await run({ ...server, 'a.js': text })).warnings).toContain('a.js:2 drops tables');
   expect((await run({ ...server, 'scripts/a.js': text })).warnings).toBe('');
+});
+
+test('a compose file with only a database is used if the override file builds the project', async () => {
+  const { services } = await run({ ...server, ...laptop }, { override: 'services: {web: {build: .}}' });
+  expect(Object.keys(services).sort()).toEqual(['pg', 'web']);
 });

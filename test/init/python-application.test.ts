@@ -14,7 +14,10 @@ test.for([
   [{ 'todo.py': flask }, /^gunicorn .* todo:app$/],
   [{ 'shop/__init__.py': 'def create_app(config=None):\n  Flask()' }, / 'shop:create_app\(\)'$/],
   [
-    { 'shop/__init__.py': 'def create_app(name):\n  Flask()', 'site.py': 'app = create_app("a")' },
+    {
+      'shop/__init__.py': 'def create_app(name: type[A] | None):\n  Flask()',
+      'site.py': 'app = create_app("a")',
+    },
     / site:app$/,
   ],
   [
@@ -84,4 +87,15 @@ test("Django's committed database gets a warning that says how to get an account
     { owner: 'shop' },
   );
   expect(warnings).toEqual([expect.stringContaining('-p shop web python manage.py createsuperuser')]);
+});
+
+test('a setup in a try block that removes a file is suggested once, as valid Python', () => {
+  const main =
+    "def init_db():\n  os.remove('a')\nif __name__ == '__main__':\n  try:\n    init_db()\n    app.run()";
+  expect(made({ 'app.py': flask + main }).warnings.join()).toMatch(/only once.*exec\("if True:/);
+});
+
+test('a Node.js server that 0.5.0 has generated stays one beside a tool in Python', () => {
+  const files = { 'package.json': { scripts: { start: 'node a.js' } }, 'tools/run.py': flask };
+  expect(made(files, { isFormer: true }).start).toBe('node a.js');
 });

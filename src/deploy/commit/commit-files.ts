@@ -8,6 +8,7 @@ import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
 import { appOptionRows, type AppOptions, optionCommand } from '../../model/app-options.ts';
 import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
 import { chooseFiles, overrideNames } from '../../spec/discover.ts';
+import { writtenServices } from '../../spec/print/add-to-file.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { sourceFolder } from '../source-folder.ts';
@@ -72,6 +73,9 @@ async function* findFiles(
     return yield* generating;
   }
   const atTop = dir === '.' ? committedFiles(source) : [];
+  const isGenerated = running === generatedName || asking.parentFile !== undefined;
+  const isBuiltByOverride = writtenServices(source.override ?? '').some((one) => 'build' in one);
+  if (atTop.length > 0 && isBuiltByOverride && !isGenerated) return yield* withOwnFile(source, given);
   const found =
     atTop.length > 0
       ? atTop

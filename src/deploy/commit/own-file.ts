@@ -73,7 +73,8 @@ function unusedProfile(
 ): string[] {
   const lists = built.map(({ profiles }): unknown[] => (Array.isArray(profiles) ? profiles : []));
   const isChosen = profile.length > 0 || variables?.['COMPOSE_PROFILES'] !== undefined;
-  if (isChosen || built.length <= leftOut.length || lists.some((one) => one.length === 0)) return [];
+  const buildsOnlyTests = built.length <= leftOut.length;
+  if (isChosen || buildsOnlyTests || lists.some((one) => one.length === 0)) return [];
   const names = [...new Set(lists.flat().map(String))];
   const likely = names.find((one) => !/dev|test/.test(one)) ?? 'NAME';
   return [
