@@ -63,7 +63,7 @@ export function doubtsOf(
     ...droppedTables(folder),
     ...missingProduction(folder, recipe, options),
     ...volatileDatabases(folder, options),
-    ...(recipe.dockerfile === null ? [] : ungeneratedClient(folder, recipe, options)),
+    ...(recipe.dockerfile === null ? refusedForms(folder) : ungeneratedClient(folder, recipe, options)),
     ...(recipe.dockerfile === null ? [] : missingDataDirs(folder, recipe.workDir, options)),
     ...keysInSources(folder, recipe, options),
   ];
@@ -125,6 +125,25 @@ function missingProduction(
   return [
     `${path} has settings for development, but none for production, which is the image's NODE_ENV. Add them, ` +
       `or use those for development: flotilla env set ${owner ?? 'APP'} NODE_ENV=development`,
+  ];
+}
+
+/** Warns of Django's settings if they don't expect a proxy for HTTPS. A generated Dockerfile adds that setting. */
+export function refusedForms(folder: Folder): string[] {
+  const sources = sourcesIn(folder);
+  const { path } = sources.find(({ text }) => text.includes('.CsrfViewMiddleware')) ?? {};
+  const dockerfiles = pathsIn(folder).flatMap((one) =>
+    one.endsWith('Dockerfile') ? (folder.text(one) ?? []) : [],
+  );
+  const texts = [...sources.map((one) => one.text), ...dockerfiles];
+  if (
+    path === undefined ||
+    texts.some((one) => /SECURE_PROXY_SSL_HEADER|CSRF_TRUSTED_ORIGINS/.test(one))
+  )
+    return [];
+  return [
+    `Django may answer each form on an HTTPS domain with 403, because ${path} doesn't expect a proxy. Add this ` +
+      'line to it: SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")',
   ];
 }
 

@@ -6,7 +6,8 @@ import type { Project } from '../model/project.ts';
 import type { GenerateOptions } from './recipe.ts';
 
 /** The words of SQLite, PostgreSQL and MariaDB. */
-const missingTable = /no such table|relation "[^"]+" does not exist|Table '[^']+' doesn't exist/;
+const missingTable =
+  /no such table|\b42P01\b|relation "[^"]+" does not exist|Table '[^']+' doesn't exist/;
 /** The words of Node.js and Python. A missing file is as likely to be code, so only a missing permission counts. */
 const deniedPath = /permission denied(?:, (?:mkdir|open)|:) '([^']+)'/i;
 /** The words of PostgreSQL's and MySQL's clients. */
@@ -14,6 +15,8 @@ const refusedTls =
   /server does not support (?:SSL|secure)|rejected SSL upgrade|self[- ]signed certificate/i;
 /** The words of Node.js and Python. */
 const missingModule = /Cannot find (?:module|package)|MODULE_NOT_FOUND|ModuleNotFoundError/;
+/** What SQLAlchemy reports if its default driver doesn't suit the project. */
+const otherDriver = /No module named '(?:MySQLdb|psycopg2)'|requires an async driver/;
 /** How Node.js and Python print an exception. The port is then not the cause. */
 const exception = /^\s*[\w.]*Error: (?!.*(?:listen|[Aa]ddress))/m;
 
@@ -37,7 +40,12 @@ export function failureAdvice(
         "application's own network, so turn `ssl` off in the settings of that connection. For node-postgres, " +
         'it is enough to append ?sslmode=disable to the URL of an added database in the override file',
     );
-  if (missingModule.test(failure))
+  if (otherDriver.test(failure))
+    advice.push(
+      "the database's URL may have to name the project's driver, as in mysql+pymysql:// or postgresql+asyncpg://. " +
+        'The URL of an added database is in the override file: see flotilla override --help',
+    );
+  else if (missingModule.test(failure))
     advice.push(
       "a module is missing. If it is a package, list it in the project's dependencies, and not only in those " +
         'for development. If it is a file of the project, check its import and the build, or start the server ' +

@@ -43,7 +43,8 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
     warnings: isDoubtful
       ? [
           `the Dockerfile seems to start a server for development (${command}); ` +
-            `to name another command: ${options.suggest('--start-command COMMAND')}`,
+            `to name another command: ${options.suggest('--start-command COMMAND')}; ` +
+            'or remove that file to get a generated one',
         ]
       : [],
     notes:

@@ -100,7 +100,8 @@ export function skippedSetup(folder: Folder, start: string, options: RecipeOptio
     const command = `python -c ${shellWord(`import ${module} as m; exec(${JSON.stringify(setup)}, vars(m))`)}`;
     const fix = mayDelete(folder, setup)
       ? `They may delete data, so run them only once: ${execCommand(options)} web ${command}`
-      : `If they keep existing data, run them at each start: ${suggest(`--start-command ${shellWord(`${command} && ${start}`)}`)}`;
+      : 'If they keep existing data, run them at each start: ' +
+        suggest(`--start-command ${shellWord(`${command} && ${start}`)}`);
     return (
       `${path} calls ${call}) under \`if __name__ == "__main__"\`, and a server for production skips those lines. ` +
       `${fix}; to end this warning: ${suggest('--migrate-command none')}`

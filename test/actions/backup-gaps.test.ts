@@ -34,3 +34,9 @@ test.for([
 ] as const)('how a container of %s with %j is asked to save', ([image, command, expected]) => {
   expect(saveCommandFor({ image, command })?.split('\n')[0]).toBe(expected);
 });
+
+test("Python's compiled modules are no gap, however large they are", () => {
+  expect(
+    gapsOf({ name: 'web', targets: [], changed: ['/app/__pycache__/a.pyc'], sizeBytes: 1e9 }),
+  ).toEqual([]);
+});

@@ -16,6 +16,7 @@ test.for([
   ["Error: Cannot find module 'webpack'", ['--start-command COMMAND']],
   ["ModuleNotFoundError: No module named 'a'", ['--start-command COMMAND']],
   ['Error: Invalid environment variables', []],
+  ["code: '42P01'", ['--migrate-command COMMAND']],
 ] as const)('%s suggests %j', ([failure, flags]) => {
   const advice = failureAdvice(failure, { suggest: (one) => `<${one}>` });
   expect(advice.map((one) => /<(.*)>/.exec(one)[1])).toEqual(flags);
@@ -46,4 +47,10 @@ test("only a failed step of the repository's Dockerfile suggests a generated one
   expect(advice('ENGINE_BUILD_FILES', {})).toEqual([expect.stringContaining('remove or rename')]);
   expect(advice('ENGINE_BUILD_RUN', { dockerfile_inline: 'FROM a' })).toEqual([]);
   expect(advice('WIRE_LOST', {})).toEqual([]);
+});
+
+test("a missing default driver is blamed on the database's URL", () => {
+  expect(failureAdvice("ModuleNotFoundError: No module named 'MySQLdb'", { suggest: String })).toEqual([
+    expect.stringContaining('mysql+pymysql://'),
+  ]);
 });

@@ -589,3 +589,12 @@ test('a compose file with only a database is used if the override file builds th
   const { services } = await run({ ...server, ...laptop }, { override: 'services: {web: {build: .}}' });
   expect(Object.keys(services).sort()).toEqual(['pg', 'web']);
 });
+
+test.for([{}, { 'compose.yaml': 'services: {web: {build: .}}' }])(
+  'Django with its own Dockerfile and %j is told to expect a proxy',
+  async (more) => {
+    const files = { ...more, Dockerfile: 'FROM a', 'settings.py': "['csrf.CsrfViewMiddleware']" };
+    const [line] = /SECURE_PROXY.*/.exec((await run(files)).warnings);
+    expect((await run({ ...files, 'production.py': line })).warnings).toBe('');
+  },
+);

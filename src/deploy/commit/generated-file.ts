@@ -62,7 +62,7 @@ export async function* withGeneratedFile(
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     compose.trimEnd().replace(/^(?=.)/gm, '    '),
-    ...(source.override
+    ...(writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
       ? []
       : [
           `To give it a domain: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { isForDevelopment } from '../../init/command.ts';
 import { droppedTables } from '../../init/database-doubts.ts';
-import { keysInSources } from '../../init/doubts.ts';
+import { keysInSources, refusedForms } from '../../init/doubts.ts';
 import { appOptionRows } from '../../model/app-options.ts';
 import { keepDataKey } from '../../model/generated-keys.ts';
 import { writtenServices } from '../../spec/print/add-to-file.ts';
@@ -56,7 +56,11 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
     ...(top.text('.env')?.includes('COMPOSE_PROFILES') ? [] : unusedProfile(built, source, options)),
     ...(built.length === 0
       ? []
-      : [...keysInSources(top, {}, { ...options, variables }), ...droppedTables(top)]),
+      : [
+          ...keysInSources(top, {}, { ...options, variables }),
+          ...droppedTables(top),
+          ...refusedForms(top),
+        ]),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
       ? dotenvWarnings(top, variables, options)
       : []),

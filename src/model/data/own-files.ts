@@ -11,7 +11,7 @@ export function ownFiles(changed: readonly string[], mountTargets: readonly stri
 }
 
 export function isScratchPath(path: string): boolean {
-  return /^\/(run|tmp)(\/|$)/.test(path);
+  return /^\/(run|tmp)(\/|$)|\/__pycache__\//.test(path);
 }
 
 /** SQLite and DuckDB keep their newest rows in a log beside the database, which a mount of that file leaves out. */
