@@ -16,7 +16,7 @@ const refusedTls =
 /** The words of Node.js and Python. */
 const missingModule = /Cannot find (?:module|package)|MODULE_NOT_FOUND|ModuleNotFoundError/;
 /** What SQLAlchemy reports if its default driver doesn't suit the project. */
-const otherDriver = /No module named '(?:MySQLdb|psycopg2)'|requires an async driver/;
+const otherDriver = /No module named '(?:MySQLdb|psycopg2)'|asyncio extension requires/;
 /** How Node.js and Python print an exception. The port is then not the cause. */
 const exception = /^\s*[\w.]*Error: (?!.*(?:listen|[Aa]ddress))/m;
 
@@ -38,12 +38,14 @@ export function failureAdvice(
     advice.push(
       'the application demands TLS, or a certificate that its server lacks. An added database is only on the ' +
         "application's own network, so turn `ssl` off in the settings of that connection. For node-postgres, " +
-        'it is enough to append ?sslmode=disable to the URL of an added database in the override file',
+        'it is enough to change the URL: ' +
+        suggest("--start-command 'DATABASE_URL=$DATABASE_URL?sslmode=disable COMMAND'"),
     );
   if (otherDriver.test(failure))
     advice.push(
-      "the database's URL may have to name the project's driver, as in mysql+pymysql:// or postgresql+asyncpg://. " +
-        'The URL of an added database is in the override file: see flotilla override --help',
+      "the database's URL may have to name the project's driver, such as mysql+pymysql or postgresql+asyncpg. " +
+        'Change it before the commands that start and migrate: ' +
+        suggest("--start-command 'DATABASE_URL=DRIVER:${DATABASE_URL#*:} COMMAND'"),
     );
   else if (missingModule.test(failure))
     advice.push(

@@ -1,6 +1,6 @@
 import { wantedDatabases } from '../model/app-options.ts';
 import { commandOf, isForDevelopment, portOfCommand, processesOf } from './command.ts';
-import { applicationIn, type PythonApplication, skippedSetup } from './python-application.ts';
+import { applicationIn, type PythonApplication } from './python-application.ts';
 import {
   pipInstall,
   type PythonPackages,
@@ -8,6 +8,7 @@ import {
   pythonVersionOf,
 } from './python-packages.ts';
 import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import { skippedSetup } from './skipped-setup.ts';
 import { buildStep, excludeFlags, volumeSteps } from './steps.ts';
 import { fill, installLine } from './template.ts';
 

@@ -51,6 +51,6 @@ test("only a failed step of the repository's Dockerfile suggests a generated one
 
 test("a missing default driver is blamed on the database's URL", () => {
   expect(failureAdvice("ModuleNotFoundError: No module named 'MySQLdb'", { suggest: String })).toEqual([
-    expect.stringContaining('mysql+pymysql://'),
+    expect.stringContaining('DATABASE_URL=DRIVER:'),
   ]);
 });
