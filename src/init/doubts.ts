@@ -132,15 +132,12 @@ function missingProduction(
 export function refusedForms(folder: Folder): string[] {
   const sources = sourcesIn(folder);
   const { path } = sources.find(({ text }) => text.includes('.CsrfViewMiddleware')) ?? {};
+  if (path === undefined) return [];
   const dockerfiles = pathsIn(folder).flatMap((one) =>
     one.endsWith('Dockerfile') ? (folder.text(one) ?? []) : [],
   );
   const texts = [...sources.map((one) => one.text), ...dockerfiles];
-  if (
-    path === undefined ||
-    texts.some((one) => /SECURE_PROXY_SSL_HEADER|CSRF_TRUSTED_ORIGINS/.test(one))
-  )
-    return [];
+  if (texts.some((one) => /SECURE_PROXY_SSL_HEADER|CSRF_TRUSTED_ORIGINS/.test(one))) return [];
   return [
     `Django may answer each form on an HTTPS domain with 403, because ${path} doesn't expect a proxy. Add this ` +
       'line to it: SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")',
