@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import type { BigIntStats } from 'node:fs';
 import { type FileTime, openFlags } from './fd-ops.ts';
+import { stampOf } from './file-stamp.ts';
 
 /** The properties of a path that an archive stores. */
 export type NodeFacts = {
@@ -85,21 +86,6 @@ export const treeFacts = {
     return Object.assign(factsOf(found), { stamp: stampOf(found, nowMs) });
   },
 } as const;
-
-/** Read-only images of file systems give all files a fixed, early time. */
-const realTimeMsMin = 1e12;
-
-/** A second change within one tick of the file system's clock gets the same time, so a fresh file has no stamp. */
-export function stampOf(
-  { ino, size, ctimeNs, mtimeNs }: Pick<BigIntStats, 'ino' | 'size' | 'ctimeNs' | 'mtimeNs'>,
-  nowMs: number,
-): string {
-  const changedMs = Number((ctimeNs > mtimeNs ? ctimeNs : mtimeNs) / 1_000_000n);
-  // FAT counts in steps of two seconds.
-  const tickMs = mtimeNs % 1_000_000_000n === 0n ? 2_100 : 100;
-  if (changedMs < realTimeMsMin || nowMs - changedMs < tickMs) return '';
-  return `${ino} ${size} ${ctimeNs} ${mtimeNs}`;
-}
 
 function factsOf(found: BigIntStats): NodeFacts {
   const kind = kinds[Number(found.mode) & constants.S_IFMT] ?? 'socket';

@@ -39,12 +39,15 @@ export class Packer {
   readonly files: Record<string, Files[string]> = {};
   /** Digest → path, for the contents that the managers have to get before the deployment. */
   readonly contents: Map<string, string> = new Map();
+  /** Where digests are remembered for the next deployment. Absent: each file is read. */
+  readonly cacheDir: string | undefined;
   /** Whether files that are too large for the store are listed there instead. */
   readonly #mayList: boolean;
   #leftBytes = limits.deployedFilesBytesMax;
   #leftListedBytes = limits.listedFilesBytesMax;
 
-  constructor({ mayList }: { readonly mayList: boolean }) {
+  constructor({ mayList, cacheDir }: { readonly mayList: boolean; readonly cacheDir?: string }) {
+    this.cacheDir = cacheDir;
     this.#mayList = mayList;
   }
 
@@ -73,7 +76,7 @@ export class Packer {
         : null;
       if (packed !== null)
         return this.#add(path, empties.size === 0 ? packed : packTexts(empties, packed.archive));
-      const listed = this.#mayList ? listEntries(path, this.limits, isCopied) : null;
+      const listed = this.#mayList ? listEntries(path, this.limits, isCopied, this.cacheDir) : null;
       if (listed === null) return this.tooLarge;
       const entries = listed.map((one) => ({ ...one, claim: 'tracked' }) as const);
       this.#noteContents(path, entries);

@@ -5,6 +5,7 @@ import { sourcesOf } from '../../model/data/mount-kinds.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import { hasFiles } from '../../model/data/sent-files.ts';
 import type { PlannedFiles } from '../../model/plan.ts';
+import { cacheDirOf } from '../../os/cache-dir.ts';
 import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
 import { pathExistsSync } from '../../os/sync-files.ts';
 import type { Reporting } from '../events.ts';
@@ -65,7 +66,10 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
       ([path]) => all.some((one) => one.source === path) && pathExistsSync(path),
     ),
   );
-  const packer = new Packer({ mayList: isPlaced && !isShell });
+  const packer = new Packer({
+    mayList: isPlaced && !isShell,
+    ...(isLaptop && { cacheDir: cacheDirOf(loaded.source.env) }),
+  });
   const copied = [...sourcesOf(all, 'source'), ...below.keys()];
   const { copies, unsent } = await packCopies(delivering, { copied, below, packer });
   const findings: Finding[] = [];

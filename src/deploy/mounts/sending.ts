@@ -47,11 +47,19 @@ export function entriesAt(
   {
     isWanted,
     most = comparedLimits,
-  }: { readonly isWanted?: (name: string) => boolean; readonly most?: ListLimits } = {},
+    cacheDir,
+  }: {
+    readonly isWanted?: (name: string) => boolean;
+    readonly most?: ListLimits;
+    readonly cacheDir?: string | undefined;
+  } = {},
 ): SentEntry[] | null {
   try {
     return (
-      listEntries(path, most, isWanted)?.map((one) => ({ ...one, claim: claimOf(one.name) })) ?? null
+      listEntries(path, most, isWanted, cacheDir)?.map((one) => ({
+        ...one,
+        claim: claimOf(one.name),
+      })) ?? null
     );
   } catch {
     // A database that has run here keeps its directory to itself.

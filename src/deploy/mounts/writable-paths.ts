@@ -165,17 +165,21 @@ async function listFiles(
   const claimOf = (name: string): SentEntry['claim'] =>
     isTracked(name) ? 'tracked' : hasNoGit ? 'unversioned' : 'untracked';
   const isWanted = without(withheld, path);
-  const most = packer.limits;
+  const { limits: most, cacheDir } = packer;
   // Large files outside version control are only read for a node that is going to get them.
   const whole =
-    entriesAt(path, claimOf, { isWanted }) ??
+    entriesAt(path, claimOf, { isWanted, cacheDir }) ??
     (tracked === null || hasNoGit || (await listing.isLacking())
-      ? entriesAt(path, claimOf, { isWanted, most })
+      ? entriesAt(path, claimOf, { isWanted, most, cacheDir })
       : undefined);
   const entries =
     whole ??
     (tracked?.size || whole === undefined
-      ? entriesAt(path, claimOf, { isWanted: (name) => isTracked(name) && isWanted(name), most })
+      ? entriesAt(path, claimOf, {
+          isWanted: (name) => isTracked(name) && isWanted(name),
+          most,
+          cacheDir,
+        })
       : null);
   const kept = withheld.map(
     (one) => ({ ...emptyDir, name: relative(path, one.path), claim: 'withheld' }) as const,

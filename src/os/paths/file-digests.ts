@@ -1,9 +1,10 @@
-import { lstatSync, mkdirSync, readFileSync, readlinkSync, renameSync, writeFileSync } from 'node:fs';
+import { lstatSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AppError, messageOf } from '../../base/app-error.ts';
 import { cacheDirOf } from '../cache-dir.ts';
-import { stampOf } from '../tree-facts.ts';
-import { sha256Of, sha256OfFile } from './project-entries.ts';
+import { stampOf } from '../file-stamp.ts';
+import { cachedDigests } from './digest-cache.ts';
+import { sha256OfFile } from './project-entries.ts';
 
 /** `program`: a file with the x bit. `stamp`: see `stampOf`. */
 export type FoundFile = {
@@ -48,42 +49,13 @@ export function withDigests(
   files: readonly FoundFile[],
   env: Readonly<Record<string, string | undefined>>,
 ): (Omit<FoundFile, 'stamp'> & { readonly digest: string })[] {
-  const cachePath = `${cacheDirOf(env)}/digests/${sha256Of(dir)}`;
-  const cached = readCache(cachePath);
-  const lines: string[] = [];
-  const entries = files.map(({ name, kind, sizeBytes, stamp }) => {
-    const path = `${dir}/${name}`;
-    // Some file systems give all files the same inode number, so the name counts, too.
-    const key = `${stamp} ${name}`;
-    const digest =
-      cached.get(key) ??
-      reading(name, () => (kind === 'link' ? readlinkSync(path) : sha256OfFile(path)));
-    if (stamp !== '') lines.push(digest + key);
-    return { name, kind, sizeBytes, digest };
-  });
-  writeCache(cachePath, lines);
-  return entries;
-}
-
-const digestChars = 64;
-
-function readCache(path: string): ReadonlyMap<string, string> {
-  try {
-    const lines = readFileSync(path, 'utf8').split('\0');
-    return new Map(lines.map((line) => [line.slice(digestChars), line.slice(0, digestChars)]));
-  } catch {
-    return new Map();
-  }
-}
-
-function writeCache(path: string, lines: readonly string[]): void {
-  try {
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(`${path}.${process.pid}`, lines.join('\0'), { mode: 0o600 });
-    renameSync(`${path}.${process.pid}`, path);
-  } catch {
-    // A pipeline may have no home directory. It then reads all files each time.
-  }
+  const read = ({ name, kind }: FoundFile): string =>
+    reading(name, () =>
+      kind === 'link' ? readlinkSync(`${dir}/${name}`) : sha256OfFile(`${dir}/${name}`),
+    );
+  return cachedDigests({ dir, cacheDir: cacheDirOf(env) }, files, read).map(
+    ({ stamp: _stamp, ...one }) => one,
+  );
 }
 
 function reading<T>(name: string, read: () => T): T {

@@ -13,6 +13,8 @@ import { dirname, join, resolve } from 'node:path';
 import { withParents } from '../../base/absolute-path.ts';
 import { run } from '../spawn.ts';
 import { pathExistsSync, statFileSync } from '../sync-files.ts';
+import { stampOf } from '../file-stamp.ts';
+import { cachedDigests } from './digest-cache.ts';
 
 /**
  * `name`: relative to the path that was listed, and empty for that path.
@@ -32,19 +34,25 @@ export type ListLimits = { readonly bytesMax: number; readonly entriesMax: numbe
 /**
  * A file, or a directory with all that is in it, in the order of an archive. Git's own files, sockets and devices are
  * left out, and so is what `isWanted` rejects. null: it exceeds the limits, which is known before a file is read.
- * Errors: those of the system, for unreadable files.
+ * With `cacheDir`, only changed files are read. Errors: those of the system, for unreadable files.
  */
 export function listEntries(
   path: string,
   most: ListLimits,
   isWanted?: (name: string) => boolean,
+  cacheDir?: string,
 ): ProjectEntry[] | null {
   const entries = listWithoutReading(path, most, isWanted);
-  return (
-    entries?.map((one) =>
-      one.kind === 'file' ? { ...one, digest: sha256OfFile(join(path, one.name)) } : one,
-    ) ?? null
-  );
+  if (entries === null) return null;
+  const read = ({ kind, name, digest }: ProjectEntry): string =>
+    kind === 'file' ? sha256OfFile(join(path, name)) : digest;
+  if (cacheDir === undefined) return entries.map((one) => ({ ...one, digest: read(one) }));
+  const nowMs = Date.now();
+  const stamped = entries.map((one) => ({
+    ...one,
+    stamp: one.kind === 'file' ? stampOf(statSync(join(path, one.name), { bigint: true }), nowMs) : '',
+  }));
+  return cachedDigests({ dir: path, cacheDir }, stamped, read).map(({ stamp: _stamp, ...one }) => one);
 }
 
 export function fitsLimits(

@@ -16,7 +16,7 @@ import { FolderContexts } from '../../../src/deploy/build/send-context.ts';
 import { answerJob } from '../../../src/engine/build/file-work.ts';
 import { SourceTrees } from '../../../src/engine/build/source-trees.ts';
 import { packFolder, type PackOptions } from '../../../src/os/pack-folder.ts';
-import { stampOf } from '../../../src/os/tree-facts.ts';
+import { stampOf } from '../../../src/os/file-stamp.ts';
 import { fc } from '../../property.ts';
 
 let dir = '';
