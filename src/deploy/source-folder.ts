@@ -9,10 +9,19 @@ import { whyUnread } from '../spec/unread-file.ts';
 /** Lock files are the largest. */
 const fileBytesMax = 32 * 1024 * 1024;
 
-/** A directory, as the generator of compose files reads it. Errors of `text`: CLI_FILE_UNREADABLE. */
+/**
+ * A directory, as the generator of compose files reads it. Each subdirectory is listed once, so take a new one after
+ * writing files. Errors of `text`: CLI_FILE_UNREADABLE.
+ */
 export function sourceFolder(dir: string): Folder {
+  const listings = new Map<string, readonly string[]>();
   return {
-    names: (path) => [...namesIn(join(dir, path))].sort(),
+    names: (path) => {
+      const whole = join(dir, path);
+      const names = listings.get(whole) ?? [...namesIn(whole)].sort();
+      listings.set(whole, names);
+      return names;
+    },
     text: (path) => {
       const found = readPlainFile(join(dir, path), { maxBytes: fileBytesMax });
       if (found.kind === 'file') return cleanSaved(decodeSaved(found.content)).replaceAll('\r\n', '\n');

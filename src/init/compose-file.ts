@@ -4,6 +4,7 @@ import { withAdditions } from '../spec/print/add-to-file.ts';
 import { commandOf } from './command.ts';
 import { databaseFiles, urlParts } from './databases.ts';
 import {
+  dotenvIn,
   exampleDotenvIn,
   folderBelow,
   type Recipe,
@@ -90,14 +91,13 @@ function databaseVariables(options: RecipeOptions): string {
   const { top, dir, variables = [] } = options;
   const folder = folderBelow(top, dir);
   // A host in .env is meant for a laptop, unless it is a domain or the address of another machine.
-  const hosts = `${top.text('.env')}\n${folder.text('.env')}`.match(
-    /^\w+(?:HOST|HOSTNAME|SERVER)(?= *= *['"]?(?!127\.)[\w-]+\.)/gm,
+  const hosts = [...dotenvIn(top, '.env'), ...dotenvIn(folder, '.env')].flatMap(([name, value]) =>
+    /\w(?:HOST|HOSTNAME|SERVER)$/.test(name) && /^(?!127\.)[\w-]+\./.test(value) ? name : [],
   );
-  const given = [...variables, ...(hosts ?? [])];
+  const given = [...variables, ...hosts];
   // A library for settings reads variables that only the example names.
-  const example = exampleDotenvIn(folder);
-  const ofExample = example === undefined ? null : folder.text(example)?.match(/^\w+(?= *=)/gm);
-  const read = [...variablesReadIn(folder).map((one) => one.name), ...(ofExample ?? [])];
+  const ofExample = dotenvIn(folder, exampleDotenvIn(folder)).keys();
+  const read = [...variablesReadIn(folder).map((one) => one.name), ...ofExample];
   const parts = wantedDatabases(options).flatMap(({ kind, variable }) =>
     variable === undefined ? urlParts(kind, { read, given }) : [],
   );

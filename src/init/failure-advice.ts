@@ -44,8 +44,9 @@ export function failureAdvice(
   if (otherDriver.test(failure))
     advice.push(
       "the database's URL may have to name the project's driver, such as mysql+pymysql or postgresql+asyncpg. " +
-        'Change it before the commands that start and migrate: ' +
-        suggest("--start-command 'DATABASE_URL=DRIVER:${DATABASE_URL#*:} COMMAND'"),
+        'Run this with that name as DRIVER, and the command that starts your server as COMMAND: ' +
+        suggest("--start-command 'DATABASE_URL=DRIVER:${DATABASE_URL#*:} COMMAND'") +
+        '; if the project has migrations, begin --migrate-command in the same way',
     );
   else if (missingModule.test(failure))
     advice.push(

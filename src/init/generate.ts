@@ -2,7 +2,7 @@ import { isWithin } from '../base/absolute-path.ts';
 import { isAppError } from '../base/app-error.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { appOptionRows } from '../model/app-options.ts';
-import { isLinkedFile } from '../model/generated-keys.ts';
+import { isLinkedFile, volumePathProblem } from '../model/generated-keys.ts';
 import { processesOf } from './command.ts';
 import { composeFile } from './compose-file.ts';
 import { doubtsOf, projectsBelow } from './doubts.ts';
@@ -124,8 +124,8 @@ function checkOptions(
   if (options.buildCommand !== undefined && builtIn !== true)
     refuse('--build-command', `has no effect on ${title}`);
   for (const path of options.volumes ?? []) {
-    if (isWithin(volumePath(path, workDir ?? '/'), workDir ?? '/') && dockerfile !== null)
-      refuse('--volume', `${path} would hide the code of each later version`);
+    const problem = volumePathProblem(volumePath(path, workDir ?? '/'), workDir ?? '/');
+    if (problem !== null && dockerfile !== null) refuse('--volume', `${path} ${problem}`);
     if (dockerfile === null && isLinkedFile(path))
       refuse('--volume', `takes a directory if the project has a Dockerfile, and ${path} is a file`);
   }

@@ -1,6 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import { derived } from '../base/derived.ts';
 import type { AppOptions } from '../model/app-options.ts';
+import { parseDotenv } from '../spec/dotenv/parse.ts';
 
 /** All that the generator knows of a project. Paths are relative to its top, which is `.`. */
 export type Folder = {
@@ -128,6 +129,16 @@ export function variablesReadIn(
       })),
     ),
   ]);
+}
+
+/** The variables of an env file; none if it is missing. Invalid lines, which examples often have, are skipped. */
+export function dotenvIn(folder: Folder, path: string | undefined): ReadonlyMap<string, string> {
+  const text = path === undefined ? '' : (folder.text(path) ?? '');
+  const options = { lookup: (): string => '' };
+  const { ok, values } = parseDotenv(text, options);
+  if (ok) return values;
+  const assignments = text.split('\n').filter((line) => line.includes('='));
+  return new Map([...values, ...assignments.flatMap((line) => [...parseDotenv(line, options).values])]);
 }
 
 /** The file that shows what belongs into the project's .env. */

@@ -1,3 +1,4 @@
+import { isWithin } from '../base/absolute-path.ts';
 import { isReservedName } from './confine/names.ts';
 import type { Build, Project, Service } from './project.ts';
 import type { RevisionSource } from './revisions/revision-source.ts';
@@ -89,6 +90,11 @@ export function generatedFileOf(source: RevisionSource | null | undefined): stri
 
 export function isDatabaseName(path: string): boolean {
   return /[^/]\.(?:db3?|sqlite3?|duckdb)$/.test(path);
+}
+
+/** Why a volume can't be at `path` if the code is in `workDir`, as the end of a sentence. null: it can. */
+export function volumePathProblem(path: string, workDir: string): string | null {
+  return isWithin(path, workDir) ? 'would hide the code of each later version' : null;
 }
 
 /** The key of the volume for a path in the containers of a service: `web-data` for /data. */

@@ -1,5 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { expect, test } from 'vitest';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { generate } from '../../src/init/generate.ts';
 import { folderOf } from './folder.ts';
 
@@ -66,6 +69,25 @@ test("Django's uploads get a warning until the user has decided whether they are
   };
   expect(made(files, { owner: 'shop' }).warnings.join()).toContain('env set shop DJANGO_PUBLIC_MEDIA=1');
   expect(made(files, { variables: ['DJANGO_PUBLIC_MEDIA'] }).warnings).toEqual([]);
+});
+
+const hasPython = spawnSync('python3', ['-V']).status === 0;
+
+test.runIf(hasPython)("Django's sources are not published as uploads", () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'media-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  writeFileSync(join(cwd, 'manage.py'), '');
+  const { dockerfile } = made({ 'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')" });
+  const [guard] = /^if .*DJANGO_PUBLIC_MEDIA.*(?:\n .*)+/m.exec(dockerfile);
+  const middlewareFor = (root) =>
+    execFileSync('python3', {
+      input: `import os\nMIDDLEWARE, MEDIA_ROOT = [], "${root}"\n${guard}\nprint(MIDDLEWARE)`,
+      env: { ...process.env, DJANGO_PUBLIC_MEDIA: '1' },
+      cwd,
+      stdio: 'pipe',
+    }).toString();
+  expect(() => middlewareFor('.')).toThrow('would publish the sources');
+  expect(middlewareFor('media')).toContain('public_media');
 });
 
 test('Django runs in the directory of manage.py', () => {

@@ -11,7 +11,6 @@ import { chooseFiles, overrideNames } from '../../spec/discover.ts';
 import { writtenServices } from '../../spec/print/add-to-file.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
-import { sourceFolder } from '../source-folder.ts';
 import {
   asksToGenerate,
   type ChosenFiles,
@@ -24,6 +23,8 @@ import { withSettledOptions } from './settle-options.ts';
 type Asking = {
   /** The application that has the settings of the repository. */
   readonly owner: string;
+  /** The files of the checkout. */
+  readonly top: Folder;
   readonly client: Client<unknown>;
   readonly options?: AppOptions | undefined;
   readonly parentFile?: string | undefined;
@@ -35,8 +36,13 @@ type Asking = {
  * Errors: CLI_NO_COMPOSE_FILE, CLI_FILE_UNREADABLE.
  */
 export async function* withComposeFile(source: ProjectSource, asking: Asking): Reporting<ProjectSource> {
-  const { owner, client, options } = asking;
-  const given = { ...options, owner, suggest: (flags: string): string => optionCommand(asking, flags) };
+  const { owner, top, client, options } = asking;
+  const given = {
+    ...options,
+    owner,
+    top,
+    suggest: (flags: string): string => optionCommand(asking, flags),
+  };
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
   const chosen = yield* isNamed && !asksToGenerate(source)
     ? withOwnFile(source, given)
@@ -49,8 +55,7 @@ async function* findFiles(
   asking: Asking,
   given: RunOptions,
 ): Reporting<ChosenFiles> {
-  const { dir = '.' } = given;
-  const top = sourceFolder(source.cwd);
+  const { dir = '.', top } = given;
   const { revision } = await asking.client.call(readRevision, {
     project: source.projectName ?? asking.owner,
   });

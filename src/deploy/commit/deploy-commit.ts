@@ -6,6 +6,7 @@ import {
   isFailedBuildStep,
   unusedVariablesAdvice,
 } from '../../init/failure-advice.ts';
+import type { Folder } from '../../init/recipe.ts';
 import { unrunMigrations } from '../../init/unrun-migrations.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
@@ -56,10 +57,11 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   };
   const parent = isPreview(projectName, job.variables) ? parentInName(projectName) : null;
   const { client } = access;
-  const source = yield* withComposeFile(checkout, { ...job, owner: parent ?? projectName, client });
+  const top = sourceFolder(dir);
+  const source = yield* withComposeFile(checkout, { ...job, top, owner: parent ?? projectName, client });
   const owner = parent === null ? projectName : `${parent} --for previews`;
   const loaded = yield* loadCheckout(source, [], { owner, client });
-  yield* describeFiles(job, loaded, parent ?? projectName);
+  yield* describeFiles(job, loaded, { top, owner: parent ?? projectName });
   // A test that has no variables gets an empty `.env`, where the application gets its own.
   const forTest = {
     ...source,
@@ -116,12 +118,10 @@ async function* offerGeneratedFile(
   { projectName: project, files, isUpload, variables }: CommitJob,
   { client }: Access,
 ): Reporting {
-  if (
-    files.length > 0 ||
-    isPreview(project, variables) ||
-    (await client.call(listRevisions, { project })).length > 0
-  )
-    return;
+  if (files.length > 0 || isPreview(project, variables)) return;
+  // An error of this call would hide that of the build.
+  const revisions = await client.call(listRevisions, { project }).catch(() => null);
+  if (revisions === null || revisions.length > 0) return;
   const command = optionCommand({ owner: project, isUpload }, '--file none');
   yield {
     kind: 'warning',
@@ -170,7 +170,11 @@ async function* loadCheckout(
 }
 
 /** `owner`: the application that has the settings of the repository. A preview has none of its own. */
-async function* describeFiles(job: CommitJob, loaded: LoadedProject, owner: string): Reporting {
+async function* describeFiles(
+  job: CommitJob,
+  loaded: LoadedProject,
+  { top, owner }: { readonly top: Folder; readonly owner: string },
+): Reporting {
   const { deployment } = loaded;
   const suggest = (flags: string): string => optionCommand({ owner, isUpload: job.isUpload }, flags);
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
@@ -183,7 +187,7 @@ async function* describeFiles(job: CommitJob, loaded: LoadedProject, owner: stri
         'give it a plain volume',
       isForEnd: true,
     };
-  const checkout = { top: sourceFolder(job.dir), topDir: job.dir };
+  const checkout = { top, topDir: job.dir };
   if (!isGenerated(loaded))
     for (const message of unrunMigrations(deployment.project, checkout, { ...job.options, suggest }))
       yield { kind: 'warning', message, isForEnd: true };

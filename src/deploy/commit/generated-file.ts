@@ -5,16 +5,17 @@ import { isRecord, textIn, textMapIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import {
+  dotenvIn,
   exampleDotenvIn,
   type Folder,
   folderBelow,
   type GenerateOptions,
+  type RecipeOptions,
   variablesReadIn,
 } from '../../init/recipe.ts';
 import { appOptionRows, isNoFile, wantedDatabases } from '../../model/app-options.ts';
 import { generatedName, isLinkedFile, keepDataKey } from '../../model/generated-keys.ts';
 import { databaseNames } from '../../model/revisions/override.ts';
-import { parseDotenv } from '../../spec/dotenv/parse.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
 import { writtenServices } from '../../spec/print/add-to-file.ts';
 import type { Reporting } from '../events.ts';
@@ -23,7 +24,7 @@ import { textAt } from '../revisions/from-revision.ts';
 import { sourceFolder } from '../source-folder.ts';
 
 /** `owner`: the application that has these options. */
-export type RunOptions = GenerateOptions & { readonly owner: string };
+export type RunOptions = RecipeOptions & { readonly owner: string };
 
 export type ChosenFiles = { readonly source: ProjectSource; readonly workDir?: string | null };
 
@@ -41,7 +42,7 @@ export async function* withGeneratedFile(
   running: string | undefined,
   given: RunOptions,
 ): Reporting<ChosenFiles> {
-  const top = sourceFolder(source.cwd);
+  const { top } = given;
   const stored = Object.keys(source.variables ?? {});
   const options = {
     ...given,
@@ -169,21 +170,19 @@ export function variablesIn(compose: string): string[] {
 }
 
 /**
- * Names what a committed .env gives production, and what its example and the sources ask for.
- * `known`: variables with other values.
+ * Warns of variables that production gets from a committed .env, and of those that its example or the sources need
+ * but nothing sets. `known`: the variables that are stored or in a compose file, which get no warning.
  */
 export function dotenvWarnings(
   top: Folder,
   known: readonly string[],
   { dir = '.', owner }: RunOptions,
 ): string[] {
-  const namesIn = (text: string | null): string[] =>
-    [...parseDotenv(text ?? '', { lookup: () => '' }).values.keys()].filter(
-      (name) => !known.includes(name),
-    );
+  const unknownIn = (place: Folder, path: string | undefined): string[] =>
+    [...dotenvIn(place, path).keys()].filter((name) => !known.includes(name));
   const set = `flotilla env set ${owner} KEY=VALUE`;
   const committed = ['.env', ...(dir === '.' ? [] : [`${dir}/.env`])].flatMap((path) => {
-    const names = namesIn(top.text(path));
+    const names = unknownIn(top, path);
     const keys = names.some(isSecretName) ? ' Every reader of the repository knows these keys.' : '';
     return names.length === 0
       ? []
@@ -191,8 +190,8 @@ export function dotenvWarnings(
   });
   const folder = folderBelow(top, dir);
   const example = exampleDotenvIn(folder);
-  const given = ['NODE_ENV', 'HOST', 'PORT', 'HOME', 'PATH', ...known, ...namesIn(folder.text('.env'))];
-  const ofExample = example === undefined ? [] : namesIn(folder.text(example));
+  const given = ['NODE_ENV', 'HOST', 'PORT', 'HOME', 'PATH', ...known, ...unknownIn(folder, '.env')];
+  const ofExample = unknownIn(folder, example);
   const ofCode = variablesReadIn(folder).flatMap(({ name, isNeeded }) =>
     isNeeded && !ofExample.includes(name) ? name : [],
   );

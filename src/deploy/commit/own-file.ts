@@ -9,7 +9,6 @@ import { writtenServices } from '../../spec/print/add-to-file.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
-import { sourceFolder } from '../source-folder.ts';
 import { type ChosenFiles, dotenvWarnings, type RunOptions, variablesIn } from './generated-file.ts';
 
 /** The compose files of a checkout that a deployment would read, without the stored override file. */
@@ -20,7 +19,7 @@ export function committedFiles(source: ProjectSource): string[] {
 
 /** Takes the project's own compose files, and warns of what doesn't suit production. */
 export async function* withOwnFile(source: ProjectSource, options: RunOptions): Reporting<ChosenFiles> {
-  const folder = sourceFolder(source.cwd);
+  const folder = options.top;
   // With a slash in its path, a file that can't be read counts as missing.
   const top = { ...folder, text: (path: string) => folder.text(`./${path}`) };
   const texts = committedFiles(source).map((one) => top.text(one) ?? '');
@@ -82,7 +81,8 @@ function unusedProfile(
   const names = [...new Set(lists.flat().map(String))];
   const likely = names.find((one) => !/dev|test/.test(one)) ?? 'NAME';
   return [
-    `the project's own code is not deployed, because its services need a profile (${names.join(', ')}): ` +
+    'nothing is built from the repository, because each service with `build` needs a profile ' +
+      `(${names.join(', ')}); to choose one: ` +
       suggest(`--profile ${shellWord(likely)}`),
   ];
 }

@@ -1,9 +1,13 @@
-import { isWithin } from '../../base/absolute-path.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { keyOf, listOf } from '../../init/template.ts';
 import { appOptionsProblem } from '../../model/app-options.ts';
-import { isLinkedFile, keepDataKey, volumeKeyOf } from '../../model/generated-keys.ts';
+import {
+  isLinkedFile,
+  keepDataKey,
+  volumeKeyOf,
+  volumePathProblem,
+} from '../../model/generated-keys.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { clientIn, type Present } from './add-database.ts';
@@ -29,8 +33,8 @@ export function withVolume(
   if (project?.services[service]?.volumes?.some((one) => one.target === path)) return text;
   const steps = project?.services[service]?.build?.dockerfile_inline ?? '';
   const workDir = steps.match(/(?<=^WORKDIR )\/.*/gm)?.at(-1);
-  if (workDir !== undefined && isWithin(path, workDir))
-    throw badRequest(`a volume at ${path} would hide the code of each later version`, hint);
+  const problem = workDir === undefined ? null : volumePathProblem(path, workDir);
+  if (problem !== null) throw badRequest(`a volume at ${path} ${problem}`, hint);
   const key = volumeKeyOf(service, path);
   const ofService = (line: string): string => `services:\n  ${keyOf(service)}:\n    ${line}\n`;
   const edited = withAdditions(text, [
