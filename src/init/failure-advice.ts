@@ -43,7 +43,8 @@ export function failureAdvice(
     );
   if (otherDriver.test(failure))
     advice.push(
-      "the database's URL may have to name the project's driver, such as mysql+pymysql or postgresql+asyncpg. " +
+      "the project's dependencies must list a driver for the database. If they do, " +
+        "the database's URL may have to name it, such as mysql+pymysql or postgresql+asyncpg. " +
         'Run this with that name as DRIVER, and the command that starts your server as COMMAND: ' +
         suggest("--start-command 'DATABASE_URL=DRIVER:${DATABASE_URL#*:} COMMAND'") +
         '; if the project has migrations, begin --migrate-command in the same way',
