@@ -191,12 +191,29 @@ describe('a linked checkout', () => {
     });
   });
 
-  test("doesn't change the backup schedule of another application", async () => {
+  test.for([
+    ['is refused at a terminal', true, [], { isChanged: false, isTold: true }],
+    ['only warns a script', false, [], { isChanged: true, isTold: true }],
+    [
+      'works if it names that application',
+      true,
+      ['--application', 'blog'],
+      { isChanged: true, isTold: false },
+    ],
+  ])("a change to another application's backup schedule %s", async ([, isTTY, flags, expected]) => {
     const { seen, context } = (await linked()).open();
     const plan = { cron: '0 3 * * *', source: { kind: 'application', name: 'blog' } };
-    const daemon = async () => ({ call: async () => [{ name: 'nightly', plan }] });
-    expect(await runIn({ ...context, daemon }, ['backup', 'schedule', 'nightly'])).not.toBe(0);
-    expect(seen.text).toContain('backs up blog, but this directory is linked to store');
+    let isChanged = false;
+    const call = async (_, { body }) => {
+      isChanged ||= body?.plan?.keep === 3;
+      return [{ name: 'nightly', plan }];
+    };
+    const stdin = Object.assign(Readable.from([]), { isTTY });
+    const words = ['backup', 'schedule', 'nightly', '--keep', '3'].concat(flags);
+    const code = await runIn({ ...context, stdin, daemon: async () => ({ call }) }, words);
+    const isTold = seen.text.includes('backs up blog, but this directory is linked to store');
+    expect({ isChanged, isTold }, seen.text).toEqual(expected);
+    expect(code === 0, seen.text).toBe(isChanged);
   });
 
   test('keeps its link after a deployment elsewhere', async () => {

@@ -71,7 +71,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const values = settingValuesOf(options);
   const client = await context.daemon();
   const present = (await client.call(listBackupSchedules, {})).find((one) => one.name === name);
-  if (!hasSubject) refuseOtherApplication(context, name, present?.plan?.source);
+  if (!hasSubject) await checkApplication(context, name, present?.plan?.source);
   const subject =
     hasSubject || present !== undefined
       ? subjectOptions(present?.plan?.source)
@@ -99,7 +99,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     );
   await context.out.write(`${name}\n`);
   if (!hasSubject && present !== undefined && source.kind === 'application')
-    await context.err.write(`It backs up ${source.name}.\n`);
+    await context.err.write(`Changed the existing schedule of the application ${source.name}.\n`);
   if (cron === undefined)
     await context.err.write(
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
@@ -108,14 +108,21 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(nextSteps(name, plan.source));
 }
 
-/** In a linked checkout, refuses to change another application's schedule. The user probably wants a new one. */
-function refuseOtherApplication(context: CliContext, name: string, source: Source | undefined): void {
+/**
+ * Stops a user in a linked checkout from changing another application's schedule, because they probably want a new one.
+ * A script only gets a warning.
+ */
+async function checkApplication(
+  context: CliContext,
+  name: string,
+  source: Source | undefined,
+): Promise<void> {
   const linked = findLink(context)?.application;
   if (linked == null || source?.kind !== 'application' || source.name === linked) return;
-  throw usage(
-    `the schedule ${name} backs up ${source.name}, but this directory is linked to ${linked}`,
-    `for ${linked}, choose another name; to change that schedule, add -p ${source.name}`,
-  );
+  const message = `the schedule ${name} backs up ${source.name}, but this directory is linked to ${linked}`;
+  const hint = `for ${linked}, choose another name; to change that schedule, add --application ${source.name}`;
+  if (context.stdin.isTTY) throw usage(message, hint);
+  await context.err.write(`WARN ${message}; for ${linked}, choose another name\n`);
 }
 
 /** The flag for the application of the directory, if that is deployed. */
