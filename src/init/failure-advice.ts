@@ -43,11 +43,10 @@ export function failureAdvice(
     );
   if (otherDriver.test(failure))
     advice.push(
-      "the project's dependencies must list a driver for the database. If they do, " +
-        "the database's URL may have to name it, such as mysql+pymysql or postgresql+asyncpg. " +
-        'Run this with that name as DRIVER, and the command that starts your server as COMMAND: ' +
+      "add a database driver to the project's dependencies. If there is one, name it in the URL: " +
         suggest("--start-command 'DATABASE_URL=DRIVER:${DATABASE_URL#*:} COMMAND'") +
-        '; if the project has migrations, begin --migrate-command in the same way',
+        '; DRIVER is, for example, mysql+pymysql or postgresql+asyncpg, and COMMAND starts your server. ' +
+        'If the project has migrations, --migrate-command needs the same DATABASE_URL',
     );
   else if (missingModule.test(failure))
     advice.push(
