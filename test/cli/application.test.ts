@@ -192,7 +192,7 @@ describe('a linked checkout', () => {
   });
 
   test.for([
-    ['is refused at a terminal', true, [], { isChanged: false, isTold: true }],
+    ['needs a yes at a terminal', true, [], { isChanged: false, isTold: true }],
     ['only warns a script', false, [], { isChanged: true, isTold: true }],
     [
       'works if it names that application',
@@ -208,7 +208,8 @@ describe('a linked checkout', () => {
       isChanged ||= body?.plan?.keep === 3;
       return [{ name: 'nightly', plan }];
     };
-    const stdin = Object.assign(Readable.from([]), { isTTY });
+    const stdin = Object.assign(Readable.from(['n']), { isTTY });
+    Object.assign(context.out, { isTty: isTTY });
     const words = ['backup', 'schedule', 'nightly', '--keep', '3'].concat(flags);
     const code = await runIn({ ...context, stdin, daemon: async () => ({ call }) }, words);
     const isTold = seen.text.includes('backs up blog, but this directory is linked to store');

@@ -8,6 +8,7 @@ import {
 } from '../../../model/schedules/backup-settings.ts';
 import { type BackupPlan, keepAll, type RehearsalPlan } from '../../../model/schedules/schedules.ts';
 import { text, usage } from '../../compose/options.ts';
+import { confirm } from '../../prompt.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { callUpdating, optionKeyOf, resetFlag, resetsOf } from '../../reset-flag.ts';
@@ -108,10 +109,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(nextSteps(name, plan.source));
 }
 
-/**
- * Stops a user in a linked checkout from changing another application's schedule, because they probably want a new one.
- * A script only gets a warning.
- */
+/** In a linked checkout, asks before another application's schedule changes. Without a terminal, it only warns. */
 async function checkApplication(
   context: CliContext,
   name: string,
@@ -120,9 +118,12 @@ async function checkApplication(
   const linked = findLink(context)?.application;
   if (linked == null || source?.kind !== 'application' || source.name === linked) return;
   const message = `the schedule ${name} backs up ${source.name}, but this directory is linked to ${linked}`;
-  const hint = `for ${linked}, choose another name; to change that schedule, add --application ${source.name}`;
-  if (context.stdin.isTTY) throw usage(message, hint);
-  await context.err.write(`WARN ${message}; for ${linked}, choose another name\n`);
+  if (!context.stdin.isTTY || !context.out.isTty)
+    await context.err.write(
+      `WARN ${message}. It is changed anyway; if you mean that, add --application ${source.name}\n`,
+    );
+  else if (!(await confirm(context, `WARN ${message}. Change it? [y/N] `)))
+    throw usage(`the schedule ${name} was not changed`, `to back up ${linked}, choose another name`);
 }
 
 /** The flag for the application of the directory, if that is deployed. */
