@@ -89,6 +89,7 @@ const groups = [
   { name: 'checkouts', test: /src\/(?:spec\/discover|os\/compose-host)\.ts$/ },
   { name: 'project-files', test: /src\/cli\/compose\/settings\.ts$/ },
   { name: 'project', test: /src\/deploy\/load-project\.ts$/ },
+  { name: 'sent-files', test: /src\/api\/project-files\.ts$/ },
 ];
 
 async function write(source: string, output: OutputOptions): Promise<RolldownOutput> {
