@@ -21,6 +21,7 @@ export const releases = {
   '9a7bd0f6': '0.3.0',
   '4068f098': '0.4.0',
   '1640a609': '0.5.0',
+  df04ae64: '0.6.0',
 } as const;
 export type Release = keyof typeof releases;
 
