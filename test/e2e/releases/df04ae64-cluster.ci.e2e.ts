@@ -1,0 +1,3 @@
+import { testClusterUpgradeFrom } from './cluster.ts';
+
+testClusterUpgradeFrom('df04ae64', 'embedded');

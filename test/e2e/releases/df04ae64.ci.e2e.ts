@@ -1,0 +1,3 @@
+import { testUpgradeFrom } from './one-machine.ts';
+
+testUpgradeFrom('df04ae64');
