@@ -14,6 +14,7 @@ const byDefault = [
   'down10',
   'deploy',
   'image-copy',
+  'loaded-code',
   'mounted-files',
   'noop',
   'push-unread',

@@ -1,4 +1,4 @@
-// Node preloads this file into the processes and threads that budgets.ci.e2e.ts measures. It appends a line to
+// Node preloads this file into the processes and threads that `makeProbe` watches. It appends a line to
 // $BUDGET_RECORDS/files for each file that they read, and to $BUDGET_RECORDS/calls for each HTTP request.
 import { subscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
