@@ -51,6 +51,8 @@ export const limits = {
   /** Variables and labels among these values: large maps take several times as long as lists. */
   nodeVariablesMax: 100_000,
   nodeDefinitionBytesMax: 8 * 1024 * 1024,
+  /** The heap of the process that loads compose files for the daemon. */
+  loaderHeapBytesMax: 512 * 1024 * 1024,
   /** One compose file. Larger ones are rejected before they are read. */
   composeFileBytesMax: 2 * 1024 * 1024,
   /** The compose files of an application that is deployed as text, which is kept with its revision. */

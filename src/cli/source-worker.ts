@@ -1,51 +1,48 @@
 // The process that the daemon starts to deploy the text of compose files, or a commit:
 // actions/projects/source-process.ts.
-import { type Client, createClient } from '../api/client.ts';
-import { isAppError } from '../base/app-error.ts';
+import { inspect } from 'node:util';
+import { createClient } from '../api/client.ts';
+import type { JobEvent } from '../api/job-events.ts';
+import { AppError, isAppError, messageOf } from '../base/app-error.ts';
 import { socketPathOf } from '../base/daemon-dirs.ts';
-import { deploySourceJob, type SourceJob } from '../deploy/deploy-source.ts';
+import { performJob } from '../deploy/perform-job.ts';
+import type { JobAccess, JobOrder, JobReport, SourceJob } from '../model/source-jobs.ts';
+import { enterJail, jailSocket } from '../os/isolation/jail.ts';
+import { dieWithParent } from '../os/isolation/parent-death.ts';
 import { serveParent } from '../os/node-child.ts';
 import { httpTransport } from '../wire/http-client.ts';
-import { asUser } from './remote/as-user.ts';
 import { loginsOf } from './registry-logins.ts';
-import type { RegistryLogin } from '../api/image-transfers.ts';
-import type { Logins } from '../deploy/access.ts';
-import { commitEvents } from '../deploy/commit/commit-events.ts';
-import type { CommitJob } from '../model/git.ts';
-import { enterJail, jailSocket } from '../os/isolation/jail.ts';
-
-type Commit = CommitJob & {
-  readonly jail: string;
-  readonly token: string;
-  readonly logins: readonly RegistryLogin[];
-};
+import { asUser } from './remote/as-user.ts';
 
 const stop = new AbortController();
 
-// NOTE: the daemon has checked the job.
-const send = serveParent((message) => {
-  if ('isToStop' in Object(message)) stop.abort();
-  else void run(message as SourceJob | Commit);
+const send: (report: JobReport<JobEvent<SourceJob>>) => void = serveParent((message) => {
+  // NOTE: the daemon is part of this program.
+  const order = message as JobOrder;
+  if (order.kind === 'start') return void run(order.job, order.daemonPid).catch(reportFailure);
+  stop.abort();
+  send({ kind: 'stopping' });
 });
 
-async function run(job: SourceJob | Commit): Promise<void> {
-  if (job.jail !== undefined) enterJail(job.jail);
-  try {
-    if ('commit' in job) {
-      const client = clientOf(jailSocket, { FLOTILLA_ACCESS_TOKEN: job.token });
-      for await (const event of commitEvents(job, { client, signal: stop.signal })) send(event);
-    } else {
-      const logins: Logins = job.jail === undefined ? loginsOf(job.env) : async () => [];
-      const client = clientOf(job.jail === undefined ? socketPathOf(job.env) : jailSocket, job.env);
-      for await (const event of deploySourceJob(job, client, logins)) send(event);
-    }
-    send({ isLast: true });
-  } catch (error) {
-    if (!isAppError(error)) throw error;
-    send({ error });
-  }
+process.on('uncaughtException', reportFailure);
+
+async function run(job: SourceJob & JobAccess, daemonPid: number): Promise<void> {
+  const { jail, env } = job;
+  if (jail !== undefined) enterJail(jail);
+  dieWithParent(daemonPid);
+  const socketPath = jail === undefined ? socketPathOf(env) : jailSocket;
+  const client = createClient(asUser(httpTransport({ socketPath }), env, () => undefined));
+  const logins = jail === undefined ? loginsOf(env) : async () => [];
+  for await (const event of performJob(job, { client, logins, signal: stop.signal }))
+    send({ kind: 'event', event });
+  send({ kind: 'done' });
 }
 
-function clientOf(socketPath: string, env: SourceJob['env']): Client<unknown> {
-  return createClient(asUser(httpTransport({ socketPath }), env, () => undefined));
+/** Sends the error to the daemon, which then ends this process. */
+function reportFailure(error: unknown): void {
+  if (isAppError(error)) return send({ kind: 'failed', error });
+  process.stderr.write(`${inspect(error)}\n`);
+  const message = `the process that loads compose files has failed: ${messageOf(error)}`;
+  const hint = "the daemon's log has the details";
+  send({ kind: 'failed', error: new AppError({ code: 'DAEMON_LOADER_FAILED', message, hint }) });
 }

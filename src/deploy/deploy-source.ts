@@ -1,5 +1,5 @@
 import type { Client } from '../api/client.ts';
-import type { SourceEvent, SourceRequest } from '../api/sources.ts';
+import type { SourceEvent } from '../api/sources.ts';
 import { AppError } from '../base/app-error.ts';
 import type { ProgressEvent } from '../model/progress.ts';
 import { hasText, overwriteText } from '../os/paths/overwrite-text.ts';
@@ -8,80 +8,58 @@ import { deploy } from './deploy.ts';
 import type { DeployEvent } from './events.ts';
 import type { ProjectSource } from './load-project.ts';
 import { ProjectError } from './project-error.ts';
-import type { StoredRevision } from '../model/revisions/stored-revision.ts';
-import type { Variables } from '../model/revisions/variables.ts';
 import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
-import {
-  type AdditionsJob,
-  addToOverrideFile,
-  changeOverrideFile,
-  type OverrideJob,
-} from './revisions/change-override.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
-import { rollBack, type RollbackJob } from './revisions/roll-back.ts';
-import { type MergeJob, withOverride } from './revisions/merge-override.ts';
-import type { Deployment } from '../model/deployment.ts';
-import type { OverrideChange } from '../model/revisions/override.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
+import type { EditorJob, JobAccess } from '../model/source-jobs.ts';
 
-export type SourceJob = SourceRequest & {
-  readonly projectName: string;
-  readonly dir: string;
-  readonly revision: StoredRevision | null;
-  readonly variables: Variables;
-  readonly override?: string | undefined;
-  /** These two are as it was deployed before, for a revision without a source. */
-  readonly isStack: boolean;
-  readonly profiles: readonly string[];
-  /** The root directory for the files of a deployer. */
-  readonly jail?: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-};
+type SourceEvents = AsyncGenerator<SourceEvent, void, undefined>;
 
 /**
- * Checks, plans or deploys compose files whose text is given; all else is as in the revision that
- * runs. Other kinds of jobs edit the override file, merge it into a deployment, or roll back.
+ * Checks, plans or deploys compose files whose text is given; all else is as in the revision that runs.
  * Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
-  job: SourceJob | AdditionsJob | OverrideJob | RollbackJob | MergeJob,
+  job: EditorJob & JobAccess,
   client: Client<unknown>,
   logins: Logins,
-): AsyncGenerator<SourceEvent | OverrideChange | { readonly deployment: Deployment }, void, undefined> {
-  if ('additions' in job) return yield await addToOverrideFile(job, client);
-  if ('sent' in job) return yield { deployment: await withOverride(job, client) };
-  const mode = 'mode' in job ? job.mode : null;
-  const events =
-    'edit' in job
-      ? changeOverrideFile(job, client, logins)
-      : 'target' in job
-        ? rollBack(job, client, logins)
-        : eventsOf(job, client, givenLogins(job.logins ?? [], logins));
-  let unsaved =
-    'files' in job && mode === 'deploy' ? job.files.filter((one) => one.replaces !== undefined) : [];
+): SourceEvents {
+  const unsaved = job.mode === 'deploy' ? job.files.filter((one) => one.replaces !== undefined) : [];
   for (const { path, replaces = '' } of unsaved) if (!hasText(path, replaces)) throw changed(path);
+  async function* save(): SourceEvents {
+    for (const { path, replaces = '', text } of unsaved.splice(0))
+      if (!(await overwriteText(path, { from: replaces, to: text }))) yield notSaved(path);
+  }
+  try {
+    yield* asSourceEvents(eventsOf(job, client, givenLogins(job.logins ?? [], logins)), save);
+  } catch (error) {
+    if (!(error instanceof ProjectError && job.mode === 'check')) throw error;
+  }
+}
+
+/** Translates the events of a deployment for the API. `onChange` runs whenever the daemon reports a change. */
+export async function* asSourceEvents(
+  events: AsyncIterable<DeployEvent>,
+  onChange?: () => SourceEvents,
+): SourceEvents {
   const found: Diagnostic[] = [];
   try {
     for await (const event of events) {
       // The daemon has compared the revision before it reports anything.
-      if (event.kind === 'progress' && event.step === 'change') {
-        for (const { path, replaces = '', text } of unsaved)
-          if (!(await overwriteText(path, { from: replaces, to: text }))) yield notSaved(path);
-        unsaved = [];
-      }
+      if (event.kind === 'progress' && event.step === 'change') yield* onChange?.() ?? [];
       // The editor shows the last list.
       if (event.kind === 'diagnostics') found.push(...event.diagnostics);
       yield* translate(event.kind === 'diagnostics' ? { ...event, diagnostics: [...found] } : event);
     }
   } catch (error) {
     if (error instanceof ProjectError) yield { kind: 'diagnostics', diagnostics: error.reasons };
-    if (!(error instanceof ProjectError && mode === 'check')) throw error;
+    throw error;
   }
 }
 
 async function* eventsOf(
-  job: SourceJob,
+  job: EditorJob & JobAccess,
   client: Client<unknown>,
   logins: Logins,
 ): AsyncIterable<DeployEvent> {
@@ -111,7 +89,7 @@ async function* eventsOf(
   );
 }
 
-function sourceOf({ files, otherFiles = [], revision, ...job }: SourceJob): ProjectSource {
+function sourceOf({ files, otherFiles = [], revision, ...job }: EditorJob & JobAccess): ProjectSource {
   const texts = new Map([...otherFiles, ...files].map((one) => [one.path, one.text]));
   const source = {
     cwd: job.dir,

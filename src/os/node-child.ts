@@ -20,14 +20,21 @@ export type NodeChild = {
   readonly hold: (isHeld: boolean) => void;
 };
 
+/** What `onEnd` reports for a child that has exceeded `heapBytesMax`. */
+export const outOfHeap = 'out of memory';
+
 /** Its stderr goes to ours; it does not inherit our environment and descriptors. */
-export function startWorker(name: WorkerName): NodeChild {
+export function startWorker(
+  name: WorkerName,
+  { heapBytesMax }: { readonly heapBytesMax?: number } = {},
+): NodeChild {
+  const isLimited = heapBytesMax !== undefined;
   const child = fork(workerUrl(name), [], {
     execPath: process.execPath,
-    execArgv: [],
+    execArgv: isLimited ? [`--max-old-space-size=${Math.floor(heapBytesMax / 2 ** 20)}`] : [],
     env: {},
     cwd: '/',
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    stdio: ['ignore', 'ignore', isLimited ? 'pipe' : 'inherit', 'ipc'],
     serialization: 'json',
   });
   let ended: string | null = null;
@@ -38,7 +45,17 @@ export function startWorker(name: WorkerName): NodeChild {
     for (const listener of listeners) listener(why);
   };
   child.on('error', (error) => end(error.message));
-  child.on('exit', (code, signal) => end(signal === null ? `exit code ${code}` : signal));
+  // Node.js aborts when its heap is full, and only says why on stderr.
+  let isOutOfHeap = false;
+  child.stderr?.on('data', (chunk: Buffer) => {
+    isOutOfHeap ||= chunk.includes('out of memory');
+    process.stderr.write(chunk);
+  });
+  child.on('exit', (code, signal) => {
+    if (signal === 'SIGABRT' && isLimited)
+      child.on('close', () => end(isOutOfHeap ? outOfHeap : signal));
+    else end(signal ?? `exit code ${code}`);
+  });
   return {
     // NOTE: a message to a child that has just exited is lost; `onEnd` reports the exit.
     send: (message) => void child.send(message, () => undefined),

@@ -44,6 +44,7 @@ const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   nodeDefinitionValuesMax: { at: 'dependencies', above: 'moreDefinitions' },
   nodeVariablesMax: { at: 'labels', above: 'moreLabels' },
   nodeDefinitionBytesMax: { at: 'text', above: 'moreText' },
+  loaderHeapBytesMax: command,
   composeFileBytesMax: command,
   storedSourceBytesMax: tiny,
   serviceUpdateTriesMax: command,

@@ -4,7 +4,6 @@ import type { RecordTable } from '../../manager/records.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
 import {
-  type CommitEvent,
   type GitRun,
   anyVariable,
   isFinished,
@@ -39,6 +38,7 @@ import { getFiles, type RunFiles } from './run-files.ts';
 import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
 import { humanDuration } from '../../base/units.ts';
+import type { RunJob } from '../../model/source-jobs.ts';
 
 export type GitParts = Context & { readonly manager: ManagerParts };
 
@@ -217,16 +217,17 @@ export class CommitRun {
       clock.after(runMsMax + stopMsMax, () => (this.isRollingOut ? undefined : kill.abort())),
     ];
     try {
-      const child = startSourceProcess<CommitEvent>(
+      const child = startSourceProcess<RunJob>(
         {
+          kind: 'run',
           ...job,
           jail: place.jail,
           logins: [...logins, ...(settings.logins ?? [])],
-          token: lent.token.reveal(),
+          env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() },
         },
         AbortSignal.any([this.#term, kill.signal]),
       );
-      this.#stop.signal.addEventListener('abort', () => child.send({ isToStop: true }));
+      this.#stop.signal.addEventListener('abort', () => child.stop(clock));
       for await (const event of child.events) {
         if (event.kind === 'deployed') return { state: 'deployed' };
         if (event.kind === 'built') await noteImage(this.#parts, project, event.image);

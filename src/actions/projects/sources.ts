@@ -29,6 +29,8 @@ import { checkProjectName } from './project-name.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { gitSourceOf } from '../git/records.ts';
 import { revisionProject, summarizeRevisions } from '../../cluster/decide/rollback.ts';
+import type { EditorJob, JobAccess, SourceJob } from '../../model/source-jobs.ts';
+import type { JobEvent } from '../../api/job-events.ts';
 
 /** Compose files as text, for clients that don't have them. */
 export const sourceActions: readonly Action[] = [
@@ -151,8 +153,9 @@ async function* runWorker(
     profiles: specs.flatMap((one) => one.profiles ?? []),
     isStack: specs.some(isOfStack),
   };
-  const job = {
+  const job: EditorJob = {
     ...request,
+    kind: 'editor',
     ...deployed,
     projectName,
     dir,
@@ -164,11 +167,11 @@ async function* runWorker(
 }
 
 /** Runs a job in the name of the caller. That of a deployer has only the deployer's rights, and runs in a jail. */
-export async function* runJobAs<Event = SourceEvent>(
+export async function* runJobAs<Job extends SourceJob>(
   context: Context,
-  job: { readonly projectName: string },
+  job: Job,
   { user, signal }: Pick<Caller, 'user' | 'signal'>,
-): AsyncGenerator<Event, void, undefined> {
+): AsyncGenerator<JobEvent<Job>, void, undefined> {
   const named = isLimited(user) ? user : user?.role === 'admin' ? { ...user, role: user.role } : null;
   const lent = named && context.access.lend(named);
   const token = lent && { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() };
@@ -176,11 +179,11 @@ export async function* runJobAs<Event = SourceEvent>(
   try {
     const { openJail } = await import('./source-process.ts');
     jail = isLimited(user) ? await openJail(context, defaultDirOf(context, job.projectName)) : null;
-    const place =
+    const access: JobAccess =
       jail === null
         ? { env: { ...context.daemon.clientEnv, ...token } }
-        : { env: token, jail: jail.root };
-    yield* runSourceJob<Event>({ ...job, ...place }, signal);
+        : { env: { ...token }, jail: jail.root };
+    yield* runSourceJob<Job>({ ...job, ...access }, signal);
   } finally {
     lent?.end();
     await jail?.close();
@@ -190,11 +193,11 @@ export async function* runJobAs<Event = SourceEvent>(
 const workersMax = 8;
 let workers = 0;
 
-/** Runs a job of deploy/deploy-source.ts in a process of its own. Errors: BASE_LIMIT, and those of the job. */
-export async function* runSourceJob<Event = SourceEvent>(
-  job: object,
+/** Runs a job in a process of its own. Errors: BASE_LIMIT, and those of the job. */
+export async function* runSourceJob<Job extends SourceJob>(
+  job: Job & JobAccess,
   signal: AbortSignal,
-): AsyncGenerator<Event, void, undefined> {
+): AsyncGenerator<JobEvent<Job>, void, undefined> {
   if (workers >= workersMax)
     throw new AppError({
       code: 'BASE_LIMIT',
@@ -203,7 +206,7 @@ export async function* runSourceJob<Event = SourceEvent>(
     });
   workers += 1;
   try {
-    yield* (await import('./source-process.ts')).startSourceProcess<Event>(job, signal).events;
+    yield* (await import('./source-process.ts')).startSourceProcess<Job>(job, signal).events;
   } finally {
     workers -= 1;
   }

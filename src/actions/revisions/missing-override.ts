@@ -4,6 +4,7 @@ import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
 import { runJobAs } from '../projects/sources.ts';
 import { variablesOf } from './variables.ts';
+import type { MergeJob } from '../../model/source-jobs.ts';
 
 type Merging = { readonly override: string; readonly isDryRun: boolean; readonly caller: Caller };
 
@@ -18,7 +19,8 @@ export async function mergeOverride(
     project: { name: projectName },
   } = sent;
   const digests = Object.entries(files ?? {}).map(([path, { digest }]) => [path, { digest, parts: [] }]);
-  const job = {
+  const job: MergeJob = {
+    kind: 'merge',
     projectName,
     sent: { ...sent, files: Object.fromEntries(digests) },
     variables: variablesOf(context.queries, { project: projectName }),
@@ -26,7 +28,7 @@ export async function mergeOverride(
     isDryRun,
   };
   try {
-    for await (const { deployment } of runJobAs<{ deployment: Deployment }>(context, job, caller)) {
+    for await (const deployment of runJobAs(context, job, caller)) {
       const { files: _, ...merged } = deployment;
       return { ...merged, ...(files && { files }) };
     }

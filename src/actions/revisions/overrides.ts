@@ -5,7 +5,6 @@ import type { Queries } from '../../manager/queries.ts';
 import {
   type DatabaseKind,
   databaseNames,
-  type OverrideChange,
   overrideCharsMax,
   overrideRecords,
 } from '../../model/revisions/override.ts';
@@ -63,9 +62,9 @@ export const overrideActions: readonly Action[] = [
     settleOptions,
     async ({ queries, records, daemon }, { project, body: { additions, settled } }, { signal }) => {
       checkOwner(queries, project);
-      const job = { projectName: project, additions, env: daemon.clientEnv };
+      const job = { kind: 'additions', projectName: project, additions, env: daemon.clientEnv } as const;
       if (additions.length > 0)
-        for await (const change of runSourceJob<OverrideChange>(job, signal))
+        for await (const change of runSourceJob(job, signal))
           settlementsOf(queries).set(project, { ...change, additions, settled });
       return records.edit((table) => {
         const left = (key: 'volumes' | 'databases'): string[] => [
@@ -92,7 +91,12 @@ export const overrideActions: readonly Action[] = [
     const addsRecipe = body.kind === 'add-database' && isRecipeName(body.database);
     const gap = clusterGap(nodes, 'overrideFiles') ?? (addsRecipe ? clusterGap(nodes, 'recipes') : null);
     if (gap !== null) warn(`DAEMON_NODE_OUTDATED: ${warningOf(gap)}`);
-    const job = { projectName: project, edit: body, env: context.daemon.clientEnv };
+    const job = {
+      kind: 'override',
+      projectName: project,
+      edit: body,
+      env: context.daemon.clientEnv,
+    } as const;
     return toTheEnd(runSourceJob(job, new AbortController().signal));
   }),
 ];

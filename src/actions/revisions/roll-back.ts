@@ -11,6 +11,7 @@ import { revisionFor } from './actions.ts';
 import { overrideOf, variablesOf } from './variables.ts';
 import { unrestoredFiles } from '../project-files/unrestored.ts';
 import { rollbackTarget } from '../../cluster/decide/revisions/code-rollback.ts';
+import type { RollbackJob } from '../../model/source-jobs.ts';
 
 type Request = { readonly project: string; readonly body: ValueOf<typeof rollbackCode.body.shape> };
 
@@ -30,7 +31,8 @@ export async function* rollBackCode(
     revisionFor(context, { project, number: one }, { nodeId, user: caller.user }),
   );
   assert(target != null && running != null, 'the chosen revision is stored');
-  const job = {
+  const job: RollbackJob = {
+    kind: 'rollback',
     projectName: project,
     target,
     running,

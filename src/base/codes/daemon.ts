@@ -40,6 +40,8 @@ export const daemonCodes = {
     'A request to the web UI names another host, or comes from the page of another site.',
   DAEMON_UI_NOT_SERVED: "A listener of the web UI can't be opened, or the web UI is not published.",
   DAEMON_FILE_CHANGED: 'A compose file was not saved, because it has changed since the editor read it.',
+  DAEMON_LOADER_FAILED:
+    'The process that loads compose files has crashed, was killed, or has run out of memory.',
   DAEMON_PERMIT_NOT_FOUND: 'The project has no such permit.',
   DAEMON_GIT_PAUSED: 'The repository is paused, so a push starts no run.',
   DAEMON_GIT_NOT_FOUND: 'No repository deploys this application, or it has no such run.',

@@ -1,16 +1,16 @@
 import type { Client } from '../../api/client.ts';
-import type { RegistryLogin } from '../../api/image-transfers.ts';
-import type { CommitEvent, CommitJob } from '../../model/git.ts';
+import type { CommitEvent } from '../../model/git.ts';
 import { givenLogins } from '../access.ts';
 import { deployCommit } from './deploy-commit.ts';
 import { linesOf, placeLines, withoutDir } from './log-lines.ts';
+import type { RunJob } from '../../model/source-jobs.ts';
 
 /**
  * Deploys a checkout with the logins of its repository, and reports that as the log of a run. It ends without
  * `deployed` if the signal has stopped it. Errors: those of `deployCommit`, after their lines.
  */
 export async function* commitEvents(
-  job: CommitJob & { readonly logins: readonly RegistryLogin[] },
+  job: RunJob,
   { client, signal }: { readonly client: Client<unknown>; readonly signal: AbortSignal },
 ): AsyncGenerator<CommitEvent, void, undefined> {
   const logins = givenLogins(job.logins);

@@ -7,9 +7,7 @@ import type { Project } from '../../model/project.ts';
 import {
   type DatabaseKind,
   databaseNames,
-  type OverrideAddition,
   type OverrideChange,
-  type OverrideEdit,
   overridePath,
 } from '../../model/revisions/override.ts';
 import { yamlOf } from '../../spec/session.ts';
@@ -26,12 +24,7 @@ import { openSource } from './open-source.ts';
 import { editedOverride } from './override-edits.ts';
 import { downProject } from '../../api/projects.ts';
 import { scopedName } from '../../model/services/names.ts';
-
-export type OverrideJob = {
-  readonly projectName: string;
-  readonly edit: OverrideEdit;
-  readonly env: Readonly<Record<string, string | undefined>>;
-};
+import type { OverrideJob, AdditionsJob } from '../../model/source-jobs.ts';
 
 /**
  * Edits the override file of an application, and deploys the running revision with it. The file is stored once the plan
@@ -96,10 +89,6 @@ async function* removeDatabase(client: Client<unknown>, project: string, kind: D
     'which the database gets if you add it again';
   yield { kind: 'warning', message };
 }
-
-export type AdditionsJob = Omit<OverrideJob, 'edit'> & {
-  readonly additions: readonly OverrideAddition[];
-};
 
 /** Stores the override file with what a run has asked for. That run deploys it. */
 export async function addToOverrideFile(

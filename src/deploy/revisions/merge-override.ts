@@ -4,7 +4,6 @@ import { withStoredRecipes } from '../../model/backups/backup-key.ts';
 import { sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
-import type { Variables } from '../../model/revisions/variables.ts';
 import { asStack } from '../as-stack.ts';
 import { withBuiltImageIds } from '../built-images.ts';
 import { lastOf } from '../events.ts';
@@ -14,15 +13,7 @@ import { fromRevision } from './from-revision.ts';
 import { loadGenerating } from './generated-variables.ts';
 import { withSource } from './keep-source.ts';
 import { deliveredAgain } from '../mounts/shared-below.ts';
-
-export type MergeJob = {
-  readonly projectName: string;
-  /** As a command has sent it, without the contents of its mounted files. */
-  readonly sent: Deployment;
-  readonly variables: Variables;
-  readonly override: string;
-  readonly isDryRun: boolean;
-};
+import type { MergeJob } from '../../model/source-jobs.ts';
 
 /**
  * Loads a deployment again from the files that came with it, and merges the override file that it lacks. It reads no

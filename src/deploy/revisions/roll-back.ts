@@ -7,7 +7,7 @@ import type { Deployment } from '../../model/deployment.ts';
 import type { Build, Project } from '../../model/project.ts';
 import { hasOverride } from '../../model/revisions/settings.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
-import { dotenvText, type Variables } from '../../model/revisions/variables.ts';
+import { dotenvText } from '../../model/revisions/variables.ts';
 import { generatedVariablesIn } from '../../spec/print/add-to-file.ts';
 import type { Logins } from '../access.ts';
 import { deploy } from '../deploy.ts';
@@ -15,16 +15,7 @@ import type { Reporting } from '../events.ts';
 import { ProjectError } from '../project-error.ts';
 import { fromRevision } from './from-revision.ts';
 import { valuesOfRevision } from './revision-values.ts';
-
-export type RollbackJob = {
-  readonly projectName: string;
-  readonly target: StoredRevision;
-  readonly running: StoredRevision;
-  readonly variables: Variables;
-  readonly override: string | undefined;
-  readonly isDryRun: boolean;
-  readonly timeoutMs: number | null;
-};
+import type { RollbackJob } from '../../model/source-jobs.ts';
 
 /** The variables that `formerValues` doesn't name, because they only describe how a revision was deployed. */
 const unnamed: readonly string[] = ['HOME', 'PWD', 'FLOTILLA_COMMIT', 'COMPOSE_DISABLE_ENV_FILE'];

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { chmod, mkdir, open } from 'node:fs/promises';
+import { chmod, mkdir, open, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { noteJailed } from '../paths/descriptor-paths.ts';
 import { removeTree } from '../files.ts';
@@ -22,6 +22,7 @@ export async function makeJail(
   await mkdir(`${root}${dir}`, { recursive: true });
   const parts = dir.split('/');
   for (const index of parts.keys()) await chmod(`${root}${parts.slice(0, index + 1).join('/')}`, 0o755);
+  await addNullFile(root);
   const sockets = new Set<Socket>();
   const server = createServer({ allowHalfOpen: true }, (inner) => {
     const outer = connect({ path: socketPath, allowHalfOpen: true });
@@ -48,9 +49,16 @@ export async function makeJail(
   }
 }
 
+/** Creates /dev/null, which projects name as an empty file. It is a regular file, because the disk may forbid devices. */
+async function addNullFile(root: string): Promise<void> {
+  await mkdir(`${root}/dev`, { recursive: true });
+  await writeFile(`${root}/dev/null`, '');
+  await Promise.all([chmod(`${root}/dev`, 0o755), chmod(`${root}/dev/null`, 0o444)]);
+}
+
 /**
  * From now on, this process sees nothing but `root`, whatever paths and symbolic links it follows, and is no longer
- * root. NOTE: it can't load modules either.
+ * root. NOTE: it has no /proc and no /tmp, and can't load modules, run programs or write files.
  */
 export function enterJail(root: string): void {
   checked('chroot', libcFunction('int chroot(const char *path)')(root), root);

@@ -2,14 +2,13 @@ import type { Dispatch } from '../../../src/actions/dispatch.ts';
 import { EventQueue } from '../../../src/actions/event-queue.ts';
 import { type Client, createClient } from '../../../src/api/client.ts';
 import { Secret } from '../../../src/base/secret.ts';
-import { commitEvents } from '../../../src/deploy/commit/commit-events.ts';
-import { deploySourceJob } from '../../../src/deploy/deploy-source.ts';
 import { nativeRoutes } from '../../../src/server/native-routes.ts';
 import type { Cluster } from '../cluster.ts';
 import { machineAt } from '../directories.ts';
 import type { Machine } from '../machine.ts';
 import { files, removeTree } from '../memory-files.ts';
 import { respond } from '../respond.ts';
+import { performJob } from '../../../src/deploy/perform-job.ts';
 
 // What daemons get instead of src/actions/projects/source-process.ts: the same work, without a process or a jail.
 
@@ -43,14 +42,15 @@ export function startSourceProcess(given: object, signal: AbortSignal) {
   signal.throwIfAborted();
   const job = JSON.parse(JSON.stringify(given));
   const [queue, stop, killed] = [new EventQueue(1), new AbortController(), new AbortController()];
-  const client = clientOn(machineAt(job.jail ?? job.env.FLOTILLA_SOCKET), killed.signal, job.token);
+  const client = clientOn(
+    machineAt(job.jail ?? job.env.FLOTILLA_SOCKET),
+    killed.signal,
+    job.kind === 'run' ? job.env.FLOTILLA_ACCESS_TOKEN : undefined,
+  );
   for (const [path, text] of files)
     if (path.startsWith(`${job.jail}/`)) files.set(path.slice(job.jail.length), text);
   const work = async (): Promise<void> => {
-    const events =
-      'commit' in job
-        ? commitEvents(job, { client, signal: stop.signal })
-        : deploySourceJob(job, client, async () => []);
+    const events = performJob(job, { client, logins: async () => [], signal: stop.signal });
     for await (const event of events) void queue.push(event);
   };
   work().then(
@@ -65,7 +65,7 @@ export function startSourceProcess(given: object, signal: AbortSignal) {
       killed.abort();
     }
   }
-  return { events: events(), send: () => stop.abort() };
+  return { events: events(), stop: () => stop.abort() };
 }
 
 let jails = 0;
