@@ -36,9 +36,14 @@ const suffixWithoutWords = /^(?:[-._](?:\d+|g?[a-f\d]{5,}))*(?:\+.*)?$/;
  * Whether a repository that follows `pattern` may deploy this tag. A pre-release has to be asked for, as in `v*-rc*`.
  */
 export function isFollowedTag(pattern: string, tag: string): boolean {
+  return (
+    matchesName([pattern], tag) && (asksForPreReleases(pattern) || !versionOf(pattern, tag).isPreRelease)
+  );
+}
+
+export function asksForPreReleases(pattern: string): boolean {
   const plain = pattern.replaceAll(/\[[^\]]+\]/g, '0');
-  const asksForPreReleases = /\*[^*]*[-a-z]/i.test(plain) || versionOf('', plain).isPreRelease;
-  return matchesName([pattern], tag) && (asksForPreReleases || !versionOf(pattern, tag).isPreRelease);
+  return /\*[^*]*[-a-z]/i.test(plain) || versionOf('', plain).isPreRelease;
 }
 
 /**
@@ -61,6 +66,34 @@ export function chooseTag(pattern: string, tags: readonly string[]): TagChoice {
     .filter((one) => one !== newest && isExpected(one))
     .sort((a, b) => compare(b, a));
   return { newest: newest?.name, passedOver: passedOver.map((one) => one.name) };
+}
+
+/** The highest of the `pushed` tags, if it is above the `chosen` one. `tags`: all that the repository has. */
+export function higherTag(
+  pattern: string,
+  {
+    tags,
+    pushed,
+    chosen,
+  }: { readonly tags: readonly string[]; readonly pushed: ReadonlySet<string>; readonly chosen: string },
+): string | undefined {
+  const present = versionOf(pattern, chosen);
+  const earlier = chooseTag(
+    pattern,
+    tags.filter((one) => !pushed.has(one)),
+  ).newest;
+  if (earlier === chosen || present.words !== '' || present.numbers === '') {
+    const { newest = '' } = chooseTag(pattern, tags);
+    return pushed.has(newest) ? newest : undefined;
+  }
+  // Other rules have taken it for a version, so its numbers count: `v41.1` is below `v42-hotfix`.
+  const above = [...pushed]
+    .map((one) => versionOf(pattern, one))
+    .filter((one) => one.words === '' && compareVersions(one, present) > 0);
+  return chooseTag(
+    pattern,
+    above.map((one) => one.name),
+  ).newest;
 }
 
 /** Returns a function that tells versions from other names. That depends on how the repository names its releases. */

@@ -213,7 +213,7 @@ function isTried({ state }: GitRun): boolean {
 }
 
 /** The newest run that has dealt with a commit of the branch. A tag or an upload stays until the next push. */
-function lastOfBranch(runs: readonly GitRun[]): GitRun | undefined {
+export function lastOfBranch(runs: readonly GitRun[]): GitRun | undefined {
   return runs.filter(isOfRepository).find(
     (one) =>
       // A later run has taken over the release of one that is superseded.
@@ -321,6 +321,8 @@ export type CommitJob = {
   /** The text of the application's override file. */
   readonly override?: string | undefined;
   readonly options?: AppOptions | undefined;
+  /** The keys of the options that a person has changed since the upgrade to 0.7.0. */
+  readonly changedOptions?: readonly string[] | undefined;
   /** For a preview: the generated file that its application runs from, in base64. */
   readonly parentFile?: string | undefined;
   /** Whether the files come from `flotilla deploy`. */

@@ -4,14 +4,17 @@ import { isPermitted } from '../../model/confine/permits.ts';
 import { ensureDir, removeTree } from '../../os/files.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
-import type { Context } from '../context.ts';
-import { FetchError } from './git-program.ts';
+import type { Context, ManagerParts } from '../context.ts';
+import { lookAtTags } from './follow-tags.ts';
+import { FetchError, gitFailed } from './git-program.ts';
 import { emptyCheckout } from './kept-checkout.ts';
 import type { StoredSource } from './records.ts';
 import { Remote } from './remote.ts';
 
 const fetchMsMax = 10 * 60_000;
 const retryDelaysMs = [1000, 3000, 10_000];
+
+type Parts = Context & { readonly manager: ManagerParts };
 
 type Fetching = {
   readonly project: string;
@@ -36,7 +39,7 @@ export type FetchedCommit = {
 };
 
 /** Checks out the commit of a run, with a few attempts if the server fails. Errors: those of `CheckOut`. */
-export async function fetchCommit(parts: Context, fetching: Fetching): Promise<FetchedCommit> {
+export async function fetchCommit(parts: Parts, fetching: Fetching): Promise<FetchedCommit> {
   const { say, signal, scratchDir } = fetching;
   for (let attempt = 0; ; attempt += 1) {
     try {
@@ -52,8 +55,8 @@ export async function fetchCommit(parts: Context, fetching: Fetching): Promise<F
   }
 }
 
-async function fetchOnce(parts: Context, fetching: Fetching): Promise<FetchedCommit> {
-  const { project, source, ref, dir, scratchDir, say } = fetching;
+async function fetchOnce(parts: Parts, fetching: Fetching): Promise<FetchedCommit> {
+  const { project, source, dir, scratchDir } = fetching;
   const url = source.settings.url ?? '';
   using late = timeout(
     parts.clock,
@@ -67,11 +70,31 @@ async function fetchOnce(parts: Context, fetching: Fetching): Promise<FetchedCom
       throw notPermitted(project, permit, `the submodule ${place}`);
   };
   await ensureDir(scratchDir);
-  const { result, knownHosts } = await Remote.use(parts, { source, signal }, async (remote) => ({
-    tip: ref === undefined ? undefined : await remote.tip(),
-    ...(await remote.checkOut({ dir, scratchDir, ref, say, checkHost })),
-  }));
+  const { result, knownHosts } = await Remote.use(parts, { source, signal }, async (remote) => {
+    const { wanted, ...chosen } = await chooseRef(parts, remote, fetching);
+    return { ...chosen, ...(await remote.checkOut(wanted, { dir, scratchDir, checkHost })) };
+  });
   return { ...result, knownHosts };
+}
+
+/** Decides what a run fetches. `wanted` is undefined for the branch. */
+async function chooseRef(
+  parts: Parts,
+  remote: Remote,
+  fetching: Fetching,
+): Promise<Pick<FetchedCommit, 'tip' | 'tag'> & { readonly wanted: string | undefined }> {
+  const { ref, source, say } = fetching;
+  const { tags } = source.settings;
+  if (!tags)
+    return { wanted: ref, tip: ref === undefined ? undefined : await remote.tip(), tag: undefined };
+  const { tag, commit, notes } = await lookAtTags(parts, remote, fetching);
+  if (ref !== undefined) return { wanted: ref, tip: commit, tag: undefined };
+  for (const note of notes) say(note);
+  if (tag !== undefined) return { wanted: `refs/tags/${tag}`, tip: undefined, tag };
+  throw gitFailed(
+    `the repository has no release with a tag like ${tags}`,
+    'push such a tag, and it is deployed',
+  );
 }
 
 /** Whether the commit of a failed fetch has not been tried, because the repository could not be read at all. */

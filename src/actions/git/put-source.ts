@@ -29,6 +29,7 @@ import { newWebhookSecret } from './webhooks.ts';
 import { editAppOptions } from '../revisions/app-options.ts';
 import { editVariables, type VariablesEdit } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
+import { followedTagRecords } from '../../model/git-followed-tag.ts';
 
 const sourcesMax = 100;
 const settingsBytesMax = 256 * 1024;
@@ -99,6 +100,8 @@ export async function putSource(
     editAppOptions(table, queries, { project, options: body.options });
     // This also stores the repository.
     editVariables(table, queries, { project, changes: changedVariables(body), user, source });
+    if (body.tags && body.tags !== present?.settings.tags)
+      table.put(followedTagRecords, project, { pattern: body.tags, seen: '' });
     // The server doesn't know a new key yet.
     if (key !== null) return { run: null };
     const createdMs = clock.nowMs();

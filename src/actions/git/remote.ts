@@ -1,7 +1,6 @@
 import { randomHexId } from '../../base/ids.ts';
-import { firstOf } from '../../base/units.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
-import { chooseTag, type TagChoice } from '../../model/git-tags.ts';
+import type { TagCommits } from '../../model/git-followed-tag.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { run } from '../../os/spawn.ts';
@@ -11,8 +10,6 @@ import { FetchError, type GitAccess, gitFailed, runGit } from './git-program.ts'
 import type { StoredSource } from './records.ts';
 
 type Parts = Pick<NodeParts, 'daemon' | 'random' | 'proxies'>;
-
-const namedTagsMax = 10;
 
 /** `commits`: by the name of the branch. */
 export type Branches = {
@@ -51,9 +48,8 @@ export class Remote {
     });
   }
 
-  /** The commit to deploy. undefined: the repository follows tags, and has none yet. */
-  async tip(): Promise<string | undefined> {
-    if (this.#tags !== '') return (await this.#chooseTag()).commit;
+  /** The newest commit of the branch. */
+  async tip(): Promise<string> {
     const { url = '' } = this.#access.settings;
     const ref = this.#branchRef();
     const { code, stdout, stderr } = await runGit(this.#access, ['ls-remote', '--', url, ref]);
@@ -84,28 +80,16 @@ export class Remote {
     };
   }
 
-  /** The newest files of the branch or of the followed tags, or those of `ref`. */
-  async checkOut({
-    ref,
-    say,
-    ...options
-  }: Omit<CheckOutOptions, 'wanted'> & {
-    readonly ref: string | undefined;
-    readonly say: (line: string) => void;
-  }): Promise<Awaited<ReturnType<CheckOut['perform']>> & { readonly tag: string | undefined }> {
-    const followsTags = ref === undefined && this.#tags !== '';
-    const { newest: tag, passedOver = [] } = followsTags ? await this.#chooseTag() : {};
-    if (passedOver.length > 0) say(passedOverText(passedOver));
-    if (followsTags && tag === undefined)
-      throw gitFailed(
-        `the repository has no release with a tag like ${this.#tags}`,
-        'push such a tag, and it is deployed',
-      );
-    const wanted = tag === undefined ? (ref ?? this.#branchRef()) : `refs/tags/${tag}`;
-    return { ...(await new CheckOut(this.#access, { ...options, wanted }).perform()), tag };
+  /** The files of `ref`, or else the newest ones of the branch. */
+  checkOut(
+    ref: string | undefined,
+    options: Omit<CheckOutOptions, 'wanted'>,
+  ): ReturnType<CheckOut['perform']> {
+    return new CheckOut(this.#access, { ...options, wanted: ref ?? this.#branchRef() }).perform();
   }
 
-  async #chooseTag(): Promise<TagChoice & { readonly commit: string | undefined }> {
+  /** The tags that match the repository's pattern. */
+  async tags(): Promise<TagCommits> {
     const { url = '' } = this.#access.settings;
     const ref = `refs/tags/${this.#tags}`;
     const words = ['ls-remote', '--tags', '--', url, ref, `${ref}^{}`];
@@ -115,21 +99,12 @@ export class Remote {
       throw gitFailed('the list of tags is larger than 1 MiB', 'give --tags a narrower pattern');
     // The commit of an annotated tag is in a second line, which ends with ^{}.
     const lines = [...stdout.matchAll(/^([\da-f]{40})\trefs\/tags\/(.+?)(?:\^\{\})?$/gm)];
-    const commits = new Map(lines.map(([, commit = '', name = '']) => [name, commit]));
-    const choice = chooseTag(this.#tags, [...commits.keys()]);
-    return { ...choice, commit: commits.get(choice.newest ?? '') };
+    return new Map(lines.map(([, commit = '', name = '']) => [name, commit]));
   }
 
   #branchRef(): string {
     return this.#branch === '' ? 'HEAD' : `refs/heads/${this.#branch}`;
   }
-}
-
-function passedOverText(tags: readonly string[]): string {
-  return (
-    `Passed over, as pre-releases or names without a version: ${firstOf(tags, namedTagsMax)}. ` +
-    'To deploy such a tag, give it to `flotilla git sync` with --ref'
-  );
 }
 
 /** A deploy key, in the formats of OpenSSH. */

@@ -1,6 +1,6 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import type { GitRun } from '../../model/git.ts';
-import type { Context } from '../context.ts';
+import type { Context, ManagerParts } from '../context.ts';
 import { fetchCommit } from './fetch-commit.ts';
 import type { KeptCheckout, Places } from './kept-checkout.ts';
 import type { RunLog } from './run-log.ts';
@@ -29,7 +29,7 @@ type Getting = {
 
 /** Puts the files of a run in place. This is the only step in which a push and an upload differ. */
 export async function getFiles(
-  parts: Context & { readonly senders: Senders },
+  parts: Context & { readonly manager: ManagerParts; readonly senders: Senders },
   getting: Getting,
 ): Promise<RunFiles> {
   const { places, checkout, log, signal } = getting;
@@ -53,7 +53,7 @@ export async function getFiles(
 }
 
 async function fromRepository(
-  parts: Context,
+  parts: Context & { readonly manager: ManagerParts },
   { places, checkout, log, signal }: Getting,
 ): Promise<RunFiles> {
   const { ref } = places.run;

@@ -11,6 +11,8 @@ import {
   runRecords,
 } from '../../model/git.ts';
 import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
+import { followedTagRecords } from '../../model/git-followed-tag.ts';
+import { lookAtTags } from './follow-tags.ts';
 import { PreviewWatcher } from './previews/preview-watcher.ts';
 import {
   requestRun,
@@ -198,13 +200,20 @@ export class GitRunner {
     const { clock, manager, queries } = this.#parts;
     const isWanted =
       (source.settings.pollMs ?? 0) > 0 || this.#runsOf(project)[0]?.ending === 'unreachable';
-    if (!isWanted || queries.record(pauseRecords, project) !== null) return;
+    const mayDeploy = isWanted && queries.record(pauseRecords, project) === null;
+    const { tags } = source.settings;
+    // After an upgrade, one look records the present tags, so that a later run can tell which are new.
+    const lacksTags = Boolean(tags) && queries.record(followedTagRecords, project) === null;
+    if (!mayDeploy && !lacksTags) return;
     // The repository is usually newer than a restored store. A run would fail, and its undoing would break the restore.
     if (awaitsItsData(queries.view(), project)) return;
-    const { result: commit, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
-      one.tip(),
+    const { result: commit, knownHosts } = await Remote.use(
+      this.#parts,
+      { source, signal },
+      async (one) =>
+        tags ? (await lookAtTags(this.#parts, one, { project, source })).commit : one.tip(),
     );
-    if (commit === undefined) return;
+    if (commit === undefined || !mayDeploy) return;
     const isNew = requestAfterPoll(this.#runsOf(project), commit) !== null;
     if (!isNew && knownHosts === (source.knownHosts ?? '')) return;
     await manager.records.edit((table) => {

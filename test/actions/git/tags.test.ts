@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { matchesName } from '../../../src/model/git-names.ts';
 import { chooseTag } from '../../../src/model/git-tags.ts';
 import { fc } from '../../property.ts';
+import { followedTagOfRun, followTags } from '../../../src/model/git-followed-tag.ts';
 
 const newestTag = (pattern, tags) => chooseTag(pattern, tags).newest;
 
@@ -76,5 +77,33 @@ test('a pattern matches like its regular expression', () => {
       expect(matchesName([given.join('')], name)).toBe(expression.test(name));
     }),
     { numRuns: 2000 },
+  );
+});
+
+test.for([
+  ['v7 v8-fix', 'v8-fix'],
+  ['v7 v8-fix v7.1', 'v8-fix'],
+  ['v7 v8-fix vue3', 'v8-fix'],
+  ['v7 v8-fix v8-fix2', 'v8-fix2'],
+  ['v7 v8-fix v9 v10', 'v10'],
+  ['v7 v8-fix v9.0.0-rc1', 'v8-fix'],
+  ['v7', 'v7'],
+])('if 0.5.0 has deployed v8-fix, the tags %s give %s', ([tags, expected]) => {
+  const commits = new Map(Object.entries({ v7: 'a', 'v8-fix': 'b' }));
+  const first = followTags(followedTagOfRun('v*', commits, { commit: 'b' }), [...commits.keys()]);
+  expect(followTags(first, tags.split(' ')).tag).toBe(expected);
+  expect(followTags(first, [...commits.keys()], 'v7').tag).toBe('v7');
+});
+
+test('a chosen tag that still exists only yields to one that is new', () => {
+  const tags = fc.uniqueArray(fc.stringMatching(/^v(ue)?[1-3](\.[01]){0,2}(-fix|-rc1|b)?$/), {
+    minLength: 1,
+  });
+  fc.assert(
+    fc.property(tags, tags, (before, more) => {
+      const stored = { ...followTags({ pattern: 'v*', seen: '' }, before), tag: before[0] };
+      const pushed = more.filter((one) => !before.includes(one));
+      expect([before[0], ...pushed]).toContain(followTags(stored, [...before, ...pushed]).tag);
+    }),
   );
 });

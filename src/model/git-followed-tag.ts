@@ -1,0 +1,66 @@
+import { sha256Hex } from '../base/sha256.ts';
+import { object, optional, text } from '../base/shape.ts';
+import type { GitRun } from './git.ts';
+import { asksForPreReleases, chooseTag, higherTag } from './git-tags.ts';
+import { type Collection, collection } from './record.ts';
+
+/** The tag that was chosen for a repository, and what it was chosen from. */
+export type FollowedTag = {
+  readonly pattern: string;
+  /** undefined: none has been chosen yet. */
+  readonly tag?: string | undefined;
+  /** A short digest of each tag that the repository had, with spaces between them. */
+  readonly seen: string;
+};
+
+/** By project. */
+export const followedTagRecords: Collection<FollowedTag> = collection(
+  'git-followed-tags',
+  object({ pattern: text, tag: optional(text), seen: text }),
+);
+
+/** The name of each tag → its commit. */
+export type TagCommits = ReadonlyMap<string, string>;
+
+/**
+ * Decides which tag to deploy. The chosen tag stays until it is deleted, or until a higher one is pushed. So other
+ * rules for versions never deploy anything by themselves. `ref`: what a person is deploying by hand.
+ */
+export function followTags(before: FollowedTag, tags: readonly string[], ref?: string): FollowedTag {
+  const { pattern, tag } = before;
+  const { newest } = chooseTag(pattern, tags);
+  const now = { pattern, seen: digestsOf(tags) };
+  if (tag === undefined || !tags.includes(tag) || (ref !== undefined && ref === newest))
+    return { ...now, tag: newest };
+  const seen = new Set(before.seen.split(' '));
+  const pushed = new Set(tags.filter((one) => one !== tag && !seen.has(digestOf(one))));
+  return { ...now, tag: higherTag(pattern, { tags, pushed, chosen: tag }) ?? tag };
+}
+
+/** Reconstructs the choice of a version before 0.7.0, which has stored none, from its last run. */
+export function followedTagOfRun(
+  pattern: string,
+  commits: TagCommits,
+  run: Pick<GitRun, 'tag' | 'tip' | 'commit'> | undefined,
+): FollowedTag {
+  // Version 0.6.0 names the tag in its run, and would have taken any higher one that existed.
+  if (run?.tag !== undefined) return { pattern, tag: run.tag, seen: '' };
+  // Earlier versions took the last name that was no pre-release. Any tag that they would have preferred is new.
+  const names = [...commits.keys()].sort(new Intl.Collator('en', { numeric: true }).compare);
+  const ofRun = names.filter((one) => commits.get(one) === (run?.tip ?? run?.commit));
+  const isSkipped = (name: string): boolean =>
+    !asksForPreReleases(pattern) && /\d\.\d+(?:-|\.?[a-z])/i.test(name);
+  const tag = ofRun.findLast((one) => !isSkipped(one)) ?? ofRun.at(-1);
+  if (tag === undefined) return { pattern, seen: '' };
+  const place = names.indexOf(tag);
+  const seen = names.filter((one, at) => at <= place || isSkipped(one));
+  return { pattern, tag, seen: digestsOf(seen) };
+}
+
+function digestsOf(tags: readonly string[]): string {
+  return tags.map(digestOf).sort().join(' ');
+}
+
+function digestOf(tag: string): string {
+  return sha256Hex(tag).slice(0, 10);
+}
