@@ -7,7 +7,7 @@ import { readPlainFile } from '../os/plain-file.ts';
 import { whyUnread } from '../spec/unread-file.ts';
 
 /** Lock files are the largest. */
-const fileBytesMax = 32 * 1024 * 1024;
+export const sourceBytesMax: number = 32 * 1024 * 1024;
 
 /**
  * A directory, as the generator of compose files reads it. Each subdirectory is listed once, so take a new one after
@@ -23,11 +23,16 @@ export function sourceFolder(dir: string): Folder {
       return names;
     },
     text: (path) => {
-      const found = readPlainFile(join(dir, path), { maxBytes: fileBytesMax });
-      if (found.kind === 'file') return cleanSaved(decodeSaved(found.content)).replaceAll('\r\n', '\n');
+      const found = readPlainFile(join(dir, path), { maxBytes: sourceBytesMax });
+      if (found.kind === 'file') return sourceText(found.content);
       // The generator also searches subdirectories, which may belong to a container.
       if (found.kind === 'missing' || found.kind === 'directory' || path.includes('/')) return null;
       throw new AppError({ code: 'CLI_FILE_UNREADABLE', message: `${path} ${whyUnread(found).reason}` });
     },
   };
+}
+
+/** The text of a source file, however an editor has saved it. */
+export function sourceText(content: Uint8Array): string {
+  return cleanSaved(decodeSaved(content)).replaceAll('\r\n', '\n');
 }

@@ -17,6 +17,14 @@ export function commandOf(line: string, shell: 'bash' | 'sh' = 'bash'): string {
   return listOf(isPlain(line) ? line.split(/ +/) : [shell, '-c', line]);
 }
 
+/** The line for a shell that the words of a CMD stand for. */
+export function lineOf(words: readonly string[]): string {
+  const [program = '', flag, line] = words;
+  if (!/^(?:ba)?sh$/.test(program) || flag !== '-c' || line === undefined) return words.join(' ');
+  // Version 0.5.0 has put `exec` before the last program.
+  return program === 'sh' ? line.replace(/(^|[&;] *|=\S* +)exec /, '$1') : line;
+}
+
 const development = new RegExp(
   [
     String.raw`(?:^|[\s/"'])(?:nodemon|(?:ts-)?node-dev|tsnd|webpack-dev-server|live-server|` +
@@ -33,7 +41,29 @@ const development = new RegExp(
 
 /** Whether these lines start a server for development. */
 export function isForDevelopment(lines: string): boolean {
-  return development.test(lines);
+  return development.test(lines.replace(interpreterCall, withoutProgramFlags));
+}
+
+/** Whether only the flags of the project's own program make these lines look as if they were for development. */
+export function hasMisleadingFlags(lines: string): boolean {
+  return development.test(lines) && !isForDevelopment(lines);
+}
+
+const interpreterCall = /(?<![^\s"'])(?:node|tsx|ts-node|python3?) [^\n;&|]*?(?=$|[\n;&|]|["'] +["'])/g;
+const takesValue = /^(?:-[rmC]|--(?:require|import|(?:experimental-)?loader|env-file|conditions))$/;
+
+/** Removes the flags after the file that an interpreter runs. They belong to the project's own program. */
+function withoutProgramFlags(call: string): string {
+  const words = call.split(/ +/);
+  const at = words.findIndex(
+    (one, place) => place > 0 && !one.startsWith('-') && !takesValue.test(words[place - 1] ?? ''),
+  );
+  const file = words[at] ?? '';
+  const isFile = /[./]/.test(file) || words[at + 1]?.startsWith('-') === true;
+  if (at < 0 || !isFile || file.includes('node_modules') || words.slice(0, at).includes('-m'))
+    return call;
+  const firstFlag = words.findIndex((one, place) => place > at && one.startsWith('-'));
+  return firstFlag < 0 ? call : `${words.slice(0, firstFlag).join(' ')} `;
 }
 
 /** The port that a command names. */

@@ -13,14 +13,14 @@ import {
   variablesReadIn,
 } from './recipe.ts';
 import { volumePath } from './steps.ts';
-import { fill, keyOf, listOf } from './template.ts';
+import { fill, indented, keyOf, listOf } from './template.ts';
 
 /** `processes`: the commands of the services beside web. The others wait for the one that is called `migrate`. */
 type Parts = { readonly context: string; readonly processes: ReadonlyMap<string, string> };
 
 export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions): string {
   const { processes } = parts;
-  const { isFormer = false, startCommand } = options;
+  const { edition, startCommand } = options;
   const { port, check, dockerfile, generates = [] } = recipe;
   const mounts = mountsOf(recipe, options);
   const command = (line: string): string =>
@@ -29,7 +29,7 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
     lines(
       sharedKeys(recipe, options),
       // What a migration writes in its own container has no visitor's data, and must not be offered for a volume.
-      !isFormer && `${keepDataKey}: ${name !== 'migrate'}`,
+      edition.hasCare && `${keepDataKey}: ${name !== 'migrate'}`,
       recipe.startsByEntrypoint === true &&
         (name !== 'web' || startCommand !== undefined) &&
         'entrypoint: []',
@@ -63,17 +63,17 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
   });
   const clients = ['web', ...processes.keys()];
   const databases = wantedDatabases(options);
-  const variables = isFormer ? '' : databaseVariables(options);
+  const variables = edition.hasDatabaseVariables ? databaseVariables(options) : '';
   const compose = withAdditions(base, [
     ...(check === null
       ? []
       : [
           fill('healthcheck.yaml', {
             test: listOf(['CMD', ...check]),
-            interval: isFormer ? '30s' : '10s',
+            interval: edition.hasCare ? '10s' : '30s',
           }),
         ]),
-    ...(isFormer ? [] : [fill('care.yaml')]),
+    ...(edition.hasCare ? [fill('care.yaml')] : []),
     ...(options.isOneFile === true ? [] : databases).flatMap((one) => databaseFiles(one, clients)),
     ...(variables === '' ? [] : clients).map((one) =>
       fill('variables.yaml', { service: keyOf(one), variables }),
@@ -112,24 +112,22 @@ function buildKey(
   return lines(
     processes.size > 0 ? 'build: &build' : 'build:',
     `  context: ${context === '.' ? '.' : JSON.stringify(`./${context}`)}`,
-    options.isFormer !== true &&
+    options.edition.hasBuildVariables &&
       `  x-variables: ${builtIn === true ? 'true' : escaped(listOf(builtIn))}`,
     options.isOneFile === true &&
       dockerfile !== null &&
-      `  dockerfile_inline: |\n${escaped(dockerfile)
-        .trimEnd()
-        .replace(/^(?=.)/gm, '    ')}`,
+      `  dockerfile_inline: |\n${indented(escaped(dockerfile), '    ')}`,
   );
 }
 
-function sharedKeys(recipe: Recipe, { dir = '.', isFormer, port: given }: RecipeOptions): string {
+function sharedKeys(recipe: Recipe, { dir = '.', edition, port: given }: RecipeOptions): string {
   const { workDir, dockerfile, port, generates = [] } = recipe;
   const files = [...(dir === '.' ? [] : [JSON.stringify(`${dir}/.env`)]), '.env'];
   const variables = lines(
     workDir !== null && (dockerfile !== null || given !== undefined) && `  PORT: "${port}"`,
     ...generates.map((name) => `  ${name}: \${${name}:?}`),
   );
-  const readsVariables = workDir !== null || (recipe.builtIn === true && isFormer !== true);
+  const readsVariables = workDir !== null || (recipe.builtIn === true && edition.hasBuildVariables);
   return lines(
     readsVariables && '# On a server, .env stands for the variables of `flotilla env set`.',
     readsVariables && `env_file: [${files.map((one) => `{path: ${one}, required: false}`).join(', ')}]`,

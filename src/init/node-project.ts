@@ -39,7 +39,7 @@ export function nodeProjectOf(folder: Folder, options: RecipeOptions): NodeProje
     manifest,
     scripts,
     packages,
-    version: options.isFormer === true ? version.replace(/\..*/, '') : version,
+    version: options.edition.hasExactNode ? version : version.replace(/\..*/, ''),
     has: (name) => Object.hasOwn(needed, name),
     workDir: isMember ? `/app/${options.dir}` : '/app',
     build: options.buildCommand ?? ofTop ?? ('build' in scripts ? run : undefined),

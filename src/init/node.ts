@@ -1,27 +1,21 @@
 import { textIn, textMapIn } from '../base/record.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { commandOf, isForDevelopment, isPlain, portOfCommand, processesOf } from './command.ts';
+import { commandOf, isForDevelopment, isPlain, lineOf, processesOf } from './command.ts';
 import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './doubts.ts';
+import { nodePortOf } from './node-port.ts';
 import { type NodeProject, nodeProjectOf, withCalledScripts } from './node-project.ts';
 import { siteOf } from './node-site.ts';
-import {
-  firstFile,
-  type Folder,
-  portIn,
-  type Recipe,
-  type RecipeOptions,
-  sourcesIn,
-  unknownProject,
-} from './recipe.ts';
+import { type Folder, type Recipe, type RecipeOptions, sourcesIn, unknownProject } from './recipe.ts';
 import { siteRecipe } from './static-site.ts';
 import { buildStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
-import { fill, installLine } from './template.ts';
+import { fill, installLine, listOf } from './template.ts';
 
 /** null: the folder has no package.json. Errors: CLI_UNKNOWN_PROJECT. */
 export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
   const project = nodeProjectOf(folder, options);
   if (project === null) return null;
-  if (options.startCommand !== undefined) return serverRecipe(project, options.startCommand, options);
+  const given = options.startCommand ?? (options.keptCommand && lineOf(options.keptCommand));
+  if (given !== undefined) return serverRecipe(project, given, options);
   const own = ownStartOf(project);
   const lines = withCalledScripts(own ?? '', project);
   const unfit = own === undefined ? undefined : whyUnfit(lines, project);
@@ -33,6 +27,17 @@ export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | nul
   const toName =
     'to name the command: ' +
     options.suggest(`--start-command ${shellWord((site && other) ?? 'COMMAND')}`);
+  // An application that runs such a script follows its changes. Another command could lack one of its steps.
+  const runsUnfit =
+    whyUnfit(withCalledScripts(lineOf(options.running?.command ?? []), project), project) !== undefined;
+  const hasNoOther = (site ?? other) === undefined && options.running?.runtime === 'node';
+  if (
+    own !== undefined &&
+    unfit !== undefined &&
+    !options.edition.refusesUnfit &&
+    (runsUnfit || hasNoOther)
+  )
+    return { ...serverRecipe(project, own, options), warnings: [`${unfit}; ${toName}`] };
   if (site !== null) {
     const hasServer =
       !isOnlySite && (other !== undefined || ['express', 'fastify', 'koa', 'hono'].some(project.has));
@@ -50,6 +55,21 @@ export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | nul
   if (other === undefined) throw noServer(project, unfit, options);
   const warnings = unfit === undefined ? [] : [`${unfit}, so \`${other}\` runs instead; ${toName}`];
   return { ...serverRecipe(project, other, options), warnings };
+}
+
+/** What the guess of the command `start` rests on: the text of its scripts, and what stands in for a missing script. */
+export function nodeStartInputs(project: NodeProject, start: string): unknown[] {
+  const { folder, manifest, scripts } = project;
+  const own = ownStartOf(project);
+  const lines = withCalledScripts(own ?? '', project);
+  const builtServer = builtServerOf(project);
+  const file = runsFile.exec(start)?.[1] ?? '';
+  const isFound = builtServer === undefined && !lines.includes(file);
+  return [
+    lines,
+    isFound ? [textIn(manifest, 'main'), scripts['dev'], folder.text(file) !== null] : null,
+    runsFile.test(lines) ? null : [builtServer, siteOf(project)?.isSinglePage === false],
+  ];
 }
 
 const runsFile = /(?:^|\s)(?:node|tsx|ts-node)(?: -\S+)* ([\w./][\w./-]*)/m;
@@ -172,7 +192,7 @@ function noServer(project: NodeProject, unfit: string | undefined, options: Reci
 function serverRecipe(project: NodeProject, start: string, options: RecipeOptions): Recipe {
   const { folder, packages, version, has, workDir } = project;
   const lines = withCalledScripts(start, project);
-  const port = options.port ?? portOfCommand(lines) ?? fixedPortOf(project, lines) ?? 3000;
+  const port = options.port ?? options.keptPort ?? nodePortOf(project, start);
   // Anything but a plain `node FILE` may need a package for development, as Next.js needs TypeScript.
   const needsTools =
     !/^node [\w./][\w./-]*$/.test(start) ||
@@ -195,12 +215,14 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
       version,
       tool: needsTools ? packages.tool : '',
       libraries: installLine(has('prisma') ? ['openssl'] : []),
-      listen: options.isFormer === true ? '' : fill('node-listen.dockerfile', { port: String(port) }),
+      listen: options.edition.opensLocalhost
+        ? fill('node-listen.dockerfile', { port: String(port) })
+        : '',
       path: searchPathOf(project),
       workDir,
       volumes: `${readsDotenv ? 'RUN touch .env\n' : ''}${volumeSteps(options, workDir)}`,
       port: String(port),
-      command: commandOf(start),
+      command: options.keptCommand === undefined ? commandOf(start) : listOf(options.keptCommand),
     }),
     port,
     needsInit: true,
@@ -229,19 +251,6 @@ function searchPathOf({ workDir }: NodeProject): string {
   return [...new Set([workDir, '/app'])]
     .map((one) => `${one.replaceAll(' ', '\\ ')}/node_modules/.bin`)
     .join(':');
-}
-
-/** The port in the source of a server that doesn't read PORT. */
-function fixedPortOf({ folder }: NodeProject, start: string): number | null {
-  const named = /(?:node|tsx) (?:-\S+ )*([\w./-]+)$/.exec(start)?.[1];
-  if (named === undefined) return null;
-  const source = named.replace(/^(?:\.\/)?(?:dist|build)\/(.*?)(?:\.js)?$/, 'src/$1.ts');
-  const text = folder.text(firstFile(folder, [named, `${named}.js`, source]) ?? named) ?? '';
-  if (/env(?:\.|\[['"])PORT\b/.test(text)) return null;
-  return portIn(
-    /\.listen\(\s*(\d+)/.exec(text)?.[1] ??
-      /\b(?:(?:http|app|server|web)_?)?port\s*[:=]\s*(\d+)/i.exec(text)?.[1],
-  );
 }
 
 function buildStage(project: NodeProject, prune: string | null, options: RecipeOptions): string {

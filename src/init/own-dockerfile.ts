@@ -17,12 +17,7 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
   const ports = options.port === undefined ? exposed : [options.port];
   const declared = [...parsed.globals, ...parsed.stages.flatMap((one) => one.instructions)];
   const args = declared.flatMap((one) => (one.name === 'arg' ? one.args.map(({ key }) => key) : []));
-  const command =
-    text
-      .match(/^CMD\b.*/gim)
-      ?.at(-1)
-      ?.replace(/["[\], ]+/g, ' ')
-      .trim() ?? '';
+  const command = commandIn(text);
   const isDoubtful =
     options.startCommand === undefined && (isForDevelopment(command) || /\bdev$/.test(command));
   const [port = portOfCommand(options.startCommand ?? command)] = [
@@ -32,7 +27,7 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
   return {
     title: 'a Dockerfile',
     dockerfile: null,
-    port,
+    port: options.keptPort === undefined ? port : options.keptPort,
     // s6 refuses to run unless it is the first process.
     needsInit: !/\bs6\b|linuxserver|"\/init"/i.test(text),
     workDir,
@@ -52,6 +47,24 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
         ? [`The Dockerfile exposes ${ports.join(', ')}. Port ${port} gets the requests.`]
         : [],
   };
+}
+
+/** The ports that a Dockerfile names. Its command only counts if it exposes none. */
+export function dockerfilePorts(
+  text: string,
+  { startCommand }: RecipeOptions,
+): { readonly exposed: readonly number[]; readonly ofCommand: number | null } {
+  const parsed = parseDockerfile(text, 'Dockerfile');
+  const { exposed } = factsOf(parsed, finalStages(parsed));
+  return {
+    exposed,
+    ofCommand: exposed.length > 0 ? null : portOfCommand(startCommand ?? commandIn(text)),
+  };
+}
+
+function commandIn(text: string): string {
+  const line = text.match(/^CMD\b.*/gim)?.at(-1) ?? '';
+  return line.replace(/["[\], ]+/g, ' ').trim();
 }
 
 const webPorts: readonly number[] = [80, 3000, 5000, 8000, 8080];

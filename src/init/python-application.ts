@@ -1,4 +1,4 @@
-import type { Folder, RecipeOptions } from './recipe.ts';
+import type { Folder } from './recipe.ts';
 
 /** An application of WSGI or ASGI in the sources. `name`: its variable, or the factory that creates it. */
 export type PythonApplication = {
@@ -11,27 +11,37 @@ export type PythonApplication = {
 const usualNames = ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__'];
 
 /** Searches the files with usual names, and then other ones. `packages`: the text of the project's list. */
-export function applicationIn(
-  folder: Folder,
-  packages: string,
-  { isFormer }: RecipeOptions,
-): PythonApplication | null {
+export function applicationIn(folder: Folder, packages: string): PythonApplication | null {
   const below = (dir: string): string[] =>
     folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
   const named = (names: readonly string[]): string[] =>
     ['', ...below(''), ...below('src/')].flatMap((dir) => names.map((one) => `${dir}${one}.py`));
   // A Node.js project or a static site may have a Python program as a mere tool.
   const isOnlyPython = folder.text('package.json') === null && folder.text('index.html') === null;
-  const others =
-    isFormer === true ? [] : [named(['run', 'index']), isOnlyPython ? programsAtTop(folder) : []];
+  const others = [named(['run', 'index']), isOnlyPython ? programsAtTop(folder) : []];
   for (const paths of [named(usualNames), ...others])
-    for (const find of isFormer === true ? [createdIn] : [createdIn, assignedIn])
+    for (const find of [createdIn, assignedIn])
       for (const path of paths) {
         const text = folder.text(path) ?? '';
         const found = find(text, packages);
         if (found !== null) return { ...found, module: moduleOf(path, text) };
       }
   return null;
+}
+
+/** How the file of `module` defines the application `name`: the class or function that it calls, or `def`. */
+export function definitionOf(
+  folder: Folder,
+  { module, name }: Pick<PythonApplication, 'module' | 'name'>,
+): string | null {
+  const path = module.replaceAll('.', '/');
+  const files = ['', 'src/'].flatMap((dir) => [`${dir}${path}.py`, `${dir}${path}/__init__.py`]);
+  const definition = new RegExp(
+    String.raw`^(?:(def) ${name}|${name}(?:: *\w+)? *= *(?:\w+\.)?(\w+))\(`,
+    'm',
+  );
+  const found = definition.exec(files.map((one) => folder.text(one) ?? '').join('\n'));
+  return found?.[1] ?? found?.[2] ?? null;
 }
 
 type Found = Omit<PythonApplication, 'module'> | null;

@@ -1,6 +1,6 @@
 import { wantedDatabases } from '../model/app-options.ts';
-import { commandOf, isForDevelopment, portOfCommand, processesOf } from './command.ts';
-import { applicationIn, type PythonApplication } from './python-application.ts';
+import { commandOf, isForDevelopment, lineOf, portOfCommand, processesOf } from './command.ts';
+import { applicationIn, definitionOf, type PythonApplication } from './python-application.ts';
 import {
   pipInstall,
   type PythonPackages,
@@ -10,7 +10,7 @@ import {
 import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
 import { skippedSetup } from './skipped-setup.ts';
 import { buildStep, excludeFlags, volumeSteps } from './steps.ts';
-import { fill, installLine } from './template.ts';
+import { fill, installLine, listOf } from './template.ts';
 
 /** What differs between Django and other frameworks. */
 type Server = Pick<Recipe, 'migrate' | 'volumes' | 'generates' | 'notes' | 'warnings'> & {
@@ -37,7 +37,7 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
   const server = djangoServer(folder, options) ?? otherServer(folder, options);
   if (server === null) return null;
   const { packages, version, start, extras } = server;
-  const port = options.port ?? portOfCommand(start) ?? 8000;
+  const port = options.port ?? options.keptPort ?? portOfCommand(start) ?? 8000;
   const libraries = [
     ...(/\bpsycopg2?(?![\w-]|\[[^\]]*binary)/.test(packages.listed) ? ['libpq5'] : []),
     ...(packages.listed.includes('mysqlclient') ? ['libmariadb3'] : []),
@@ -64,7 +64,7 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
       path: server.path.join(':'),
       settings: server.settings,
       port: String(port),
-      command: commandOf(start),
+      command: options.keptCommand === undefined ? commandOf(start) : listOf(options.keptCommand),
     }),
     port,
     needsInit: true,
@@ -74,9 +74,29 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
   };
 }
 
-function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
+/** What the guess of the command `start` rests on, apart from the Procfile: the application that it serves. */
+export function pythonStartInputs(folder: Folder, start: string, options: RecipeOptions): unknown[] {
+  const djangoDir = djangoDirOf(folder);
+  if (djangoDir !== undefined) return [djangoDir, migratesAtStart(options)];
+  const [, module, name] = /\b([\w.]+):([A-Za-z_]\w*)(?:\(\)')?$/.exec(start) ?? [];
+  if (module === undefined || name === undefined) return [];
+  // By convention, a project names its application in one of these files.
+  const entries = ['wsgi.py', 'asgi.py'].filter((one) => folder.text(one) !== null);
+  return [definitionOf(folder, { module, name }), entries];
+}
+
+function migratesAtStart({ edition, migrateCommand }: RecipeOptions): boolean {
+  return !edition.hasProcesses && migrateCommand === undefined;
+}
+
+/** The directory of manage.py with its slash; '' for the top. */
+function djangoDirOf(folder: Folder): string | undefined {
   const dirs = ['', ...folder.names('.').flatMap((one) => (/^\w[\w-]*$/.test(one) ? `${one}/` : []))];
-  const dir = dirs.find((one) => folder.text(`${one}manage.py`)?.includes('DJANGO_SETTINGS_MODULE'));
+  return dirs.find((one) => folder.text(`${one}manage.py`)?.includes('DJANGO_SETTINGS_MODULE'));
+}
+
+function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
+  const dir = djangoDirOf(folder);
   if (dir === undefined || (dir !== '' && !isBackEnd(folder))) return null;
   const module = /DJANGO_SETTINGS_MODULE['"]\s*(?:,|\]\s*=)\s*['"]([\w.]+)['"]/.exec(
     folder.text(`${dir}manage.py`) ?? '',
@@ -103,10 +123,12 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Number(release) < 5.1 ? 11 : Infinity);
   const django = file === undefined && release !== undefined ? `Django~=${release}.0` : 'Django';
   const driver = Number(release) < 4.2 ? 'psycopg2-binary' : 'psycopg[binary]';
-  const { isFormer = false } = options;
-  const own = isFormer ? { start: options.startCommand, warnings: [] } : ownStartOf(folder, options);
+  const { followsDjangoLayout, setsDjangoKeyAndHosts } = options.edition;
+  const own = followsDjangoLayout
+    ? ownStartOf(folder, options)
+    : { start: options.startCommand, warnings: [] };
   // Relative paths in the settings begin at manage.py.
-  const enter = isFormer || dir === '' || own.start !== undefined ? '' : `env -C ${dir} `;
+  const enter = !followsDjangoLayout || dir === '' || own.start !== undefined ? '' : `env -C ${dir} `;
   const manage = enter === '' ? `python ${dir}manage.py` : `${enter}python manage.py`;
   const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
   const start =
@@ -115,7 +137,7 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
   const hasOnlyAdmin = /= \[\s*.*admin\.site\.urls\),\s*\]\s*$/.test(
     folder.text(path.replace(/\w+$/, 'urls.py')) ?? '',
   );
-  const keys = isFormer ? ['DJANGO_SECRET_KEY'] : ['SECRET_KEY', 'DJANGO_SECRET_KEY'];
+  const keys = setsDjangoKeyAndHosts ? ['SECRET_KEY', 'DJANGO_SECRET_KEY'] : ['DJANGO_SECRET_KEY'];
   return {
     title: 'Django',
     version,
@@ -130,7 +152,7 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
       'PyMySQL',
     ],
     start: [
-      ...(isFormer && options.migrateCommand === undefined ? [migrate] : []),
+      ...(migratesAtStart(options) ? [migrate] : []),
       ...(start.includes('collectstatic') ? [] : [`${manage} collectstatic --noinput`]),
       start,
     ].join(' && '),
@@ -138,13 +160,14 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     path: [`/app/${dir}`.replace(/\/$/, ''), '/opt/settings'],
     settings: fill('django.dockerfile', {
       module,
-      keyBefore: isFormer
-        ? ''
-        : 'os.environ.setdefault("SECRET_KEY", os.environ.get("DJANGO_SECRET_KEY", ""))',
+      keyBefore: setsDjangoKeyAndHosts
+        ? 'os.environ.setdefault("SECRET_KEY", os.environ.get("DJANGO_SECRET_KEY", ""))'
+        : '',
       key: `${keys.map((one) => `os.environ.get("${one}") or `).join('')}SECRET_KEY`,
-      hosts: `${isFormer ? 'globals().get("ALLOWED_HOSTS") or ' : ''}["*"]`,
+      hosts: `${setsDjangoKeyAndHosts ? '' : 'globals().get("ALLOWED_HOSTS") or '}["*"]`,
     }),
-    generates: !isFormer || /^SECRET_KEY\s*=\s*['"]/m.test(settings) ? ['DJANGO_SECRET_KEY'] : [],
+    generates:
+      setsDjangoKeyAndHosts || /^SECRET_KEY\s*=\s*['"]/m.test(settings) ? ['DJANGO_SECRET_KEY'] : [],
     volumes: hasSqlServer || !mayUseSqlite(settings) ? [] : ['/data'],
     warnings: [
       ...own.warnings,
@@ -195,7 +218,7 @@ function isBackEnd(folder: Folder): boolean {
 /** The command of the options or of the Procfile, unless that one is for development. */
 function ownStartOf(
   folder: Folder,
-  { startCommand, suggest, isFormer }: RecipeOptions,
+  { startCommand, suggest, edition }: RecipeOptions,
 ): { readonly start: string | undefined; readonly warnings: readonly string[] } {
   const line = processesOf(folder).get('web');
   if (startCommand !== undefined || line === undefined || /^(?:node|npm|pnpm|yarn) /.test(line))
@@ -204,15 +227,15 @@ function ownStartOf(
   if (!isForDevelopment(line) && !(/\bflask\b/i.test(program) && /\bapp\.run\(/.test(program)))
     return { start: line, warnings: [] };
   const warning =
-    `the Procfile's \`${line}\` starts a server for development${isFormer === true ? '' : ', so it is not used'}; ` +
+    `the Procfile's \`${line}\` starts a server for development${edition.refusesUnfit ? ', so it is not used' : ''}; ` +
     `to name the command: ${suggest('--start-command COMMAND')}`;
-  return { start: isFormer === true ? line : undefined, warnings: [warning] };
+  return { start: edition.refusesUnfit ? undefined : line, warnings: [warning] };
 }
 
 function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   const version = pythonVersionOf(folder, Infinity);
   const packages = pythonPackagesOf(folder, version);
-  const found = applicationIn(folder, packages.listed, options);
+  const found = applicationIn(folder, packages.listed);
   if (packages.file === undefined) {
     if (found === null) return null;
     throw unknownProject(
@@ -223,7 +246,8 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   // A command for Node.js is meant for the package.json beside it.
   if (/^(?:node|np[mx]|pnpm|yarn) /.test(options.startCommand ?? '')) return null;
   const own = ownStartOf(folder, options);
-  const start = own.start ?? (found && startOf(found, options));
+  const start =
+    (options.keptCommand && lineOf(options.keptCommand)) ?? own.start ?? (found && startOf(found));
   if (start === null)
     throw unknownProject(
       `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
@@ -244,11 +268,8 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
 }
 
 /** The line that serves an application. */
-function startOf(
-  { module, name, isFactory, isAsync }: PythonApplication,
-  { isFormer }: RecipeOptions,
-): string {
+function startOf({ module, name, isFactory, isAsync }: PythonApplication): string {
   const target = `${module}:${name}`;
   if (isAsync) return `${uvicorn} ${isFactory ? '--factory ' : ''}${target}`;
-  return `${gunicorn(isFormer === true ? twoProcesses : oneProcess)} ${isFactory ? `'${target}()'` : target}`;
+  return `${gunicorn(oneProcess)} ${isFactory ? `'${target}()'` : target}`;
 }

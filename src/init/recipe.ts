@@ -2,6 +2,8 @@ import { AppError } from '../base/app-error.ts';
 import { derived } from '../base/derived.ts';
 import type { AppOptions } from '../model/app-options.ts';
 import { parseDotenv } from '../spec/dotenv/parse.ts';
+import { type Edition, newestEdition } from './editions.ts';
+import type { RunningFile } from './running-file.ts';
 
 /** All that the generator knows of a project. Paths are relative to its top, which is `.`. */
 export type Folder = {
@@ -48,8 +50,8 @@ export type Recipe = {
 export type GenerateOptions = AppOptions & {
   /** The compose file contains the Dockerfile, for a run. The override file then has the databases and directories. */
   readonly isOneFile?: boolean;
-  /** Version 0.5.0 has generated the application, so it only gets what the options name. */
-  readonly isFormer?: boolean;
+  /** The generated file that the application runs from. */
+  readonly running?: RunningFile | undefined;
   /** The names of the variables that the application gets from the server. */
   readonly variables?: readonly string[];
   /** The paths at which the override file mounts something. */
@@ -60,8 +62,20 @@ export type GenerateOptions = AppOptions & {
   readonly suggest: (flags: string) => string;
 };
 
-/** `top`: the whole repository. */
-export type RecipeOptions = GenerateOptions & { readonly top: Folder };
+export type RecipeOptions = GenerateOptions & {
+  /** The whole repository. */
+  readonly top: Folder;
+  readonly edition: Edition;
+  /** The results of earlier guesses, which a recipe takes in place of its own. */
+  readonly keptCommand?: readonly string[];
+  readonly keptPort?: number | null;
+};
+
+/** Completes the options. An application keeps its edition, unless `--dir` asks for the newest. */
+export function recipeOptions(top: Folder, given: GenerateOptions): RecipeOptions {
+  const kept = given.dir === undefined ? given.running?.edition : undefined;
+  return { ...given, top, edition: kept ?? newestEdition };
+}
 
 export function folderBelow(top: Folder, dir: string = '.'): Folder {
   if (dir === '.') return top;

@@ -1,5 +1,5 @@
-import { firstFile, type Folder, type Recipe, type RecipeOptions } from './recipe.ts';
-import { excludeFlags } from './steps.ts';
+import type { Folder, Recipe, RecipeOptions } from './recipe.ts';
+import { excludeFlags, withVariables } from './steps.ts';
 import { fill } from './template.ts';
 
 type Site = {
@@ -28,15 +28,20 @@ export function siteRecipe({ title, build, source, isSinglePage }: Site): Recipe
   };
 }
 
-/** null: the folder has no page. */
-export function htmlRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
-  const dirs = ['.', 'public', 'site', 'www', 'html', 'dist', 'docs'];
-  const page = firstFile(
-    folder,
-    dirs.map((one) => `${one}/index.html`),
+/** The recipe of a site whose generated Dockerfile stays as it is. */
+export function keptSiteRecipe(dockerfile: string): Recipe {
+  const site = siteRecipe({ title: 'a static site', build: '', source: '.', isSinglePage: false });
+  return { ...site, dockerfile, builtIn: dockerfile.includes(withVariables) ? true : [] };
+}
+
+/** The directory that has the project's index.html. */
+export function pagesDirOf(folder: Folder): string | undefined {
+  return ['.', 'public', 'site', 'www', 'html', 'dist', 'docs'].find(
+    (one) => folder.text(`${one}/index.html`) !== null,
   );
-  if (page === undefined) return null;
-  const source = page.replace('/index.html', '');
+}
+
+export function htmlRecipe(source: string, options: RecipeOptions): Recipe {
   const title = source === '.' ? 'plain HTML' : `plain HTML in ${source}/`;
   return siteRecipe({ title, build: '', source: excludeFlags(options) + source, isSinglePage: false });
 }

@@ -1,14 +1,16 @@
 import { cleanPath } from '../base/clean-path.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { isLinkedFile, linkedSuffix } from '../model/generated-keys.ts';
-import type { GenerateOptions } from './recipe.ts';
+import type { GenerateOptions, RecipeOptions } from './recipe.ts';
 import { listOf } from './template.ts';
 
 // The instructions that the Dockerfiles of all languages share.
 
 /** The flags of a COPY of the sources. `init` writes a .dockerignore instead, which older builders understand. */
-export function excludeFlags({ isOneFile, isFormer }: GenerateOptions): string {
-  return isOneFile === true && isFormer !== true ? '--exclude=**/.env --exclude=**/.env*.local ' : '';
+export function excludeFlags({ isOneFile, edition }: RecipeOptions): string {
+  return isOneFile === true && edition.hasBuildVariables
+    ? '--exclude=**/.env --exclude=**/.env*.local '
+    : '';
 }
 
 /** Begins a RUN whose command gets the variables of the application. They are in no layer. */

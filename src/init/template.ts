@@ -15,9 +15,15 @@ export function fill(
       const value = values[alone ?? inLine ?? ''];
       assert(value !== undefined, `the template ${name} needs ${alone ?? inLine}`);
       if (indent === undefined || value === '') return value;
-      return `${value.trimEnd().replace(/^(?=.)/gm, indent)}\n`;
+      return `${indented(value, indent)}\n`;
     },
   );
+}
+
+/** Indents each line that is not empty. Only `\n` ends a line, although the `^` of a pattern also follows U+2028. */
+export function indented(text: string, indent: string): string {
+  const lines = text.trimEnd().split('\n');
+  return lines.map((line) => line && indent + line).join('\n');
 }
 
 /** A list that both a Dockerfile and YAML can read. */

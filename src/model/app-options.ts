@@ -33,6 +33,15 @@ export const appOptions: Shape<AppOptions> = named(
 /** By application. */
 export const appOptionRecords: Collection<AppOptions> = collection('app-options', appOptions);
 
+/**
+ * By application: the keys of the options that were changed under version 0.7.0 or later. A file that an earlier
+ * version has generated doesn't say which of its values came from options.
+ */
+export const changedOptionRecords: Collection<readonly string[]> = collection(
+  'changed-app-options',
+  listOf(text),
+);
+
 export type AppOptionRow = {
   readonly key: keyof AppOptions;
   readonly flag: string;

@@ -177,7 +177,7 @@ test.for([
   ],
   [{ 'index.html': '', 'inc/db.php': '' }, 'inc/db.php'],
   [{ 'index.html': '', 'main.js': "require('express')" }, 'main.js'],
-  [{ 'docs/index.html': '', 'svc/Dockerfile': '' }, '--dir svc'],
+  [{ 'index.html': '', 'svc/Dockerfile': '' }, '--dir svc'],
   [node(vite), 'no known static build'],
   [node({ scripts: { start: 'bun main.ts' } }), 'needs bun'],
   [node({ ...vite, dependencies: { '@sveltejs/kit': '2' } }), 'adapter-node'],

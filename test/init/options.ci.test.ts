@@ -79,7 +79,7 @@ test("a laptop's database is not taken for the application", async () => {
 });
 
 describe('an application that 0.5.0 has generated', () => {
-  const former = 'services: {web: {build: {context: ., dockerfile_inline: "FROM node:24"}}}';
+  const former = 'services: {web: {build: {dockerfile_inline: "FROM node:24\\nCMD serve"}}}';
 
   test('only gains warnings, until --dir generates it anew', async () => {
     const { services, warnings } = await run({ ...server, Procfile }, { former });
@@ -91,17 +91,6 @@ describe('an application that 0.5.0 has generated', () => {
     expect(services.web.build.dockerfile_inline).not.toContain('NODE_OPTIONS');
     expect(warnings).toContain("the Procfile's mailer does not run");
     expect((await run({ ...server, Procfile }, { former, dir: '.' })).services).toHaveProperty('mailer');
-  });
-
-  test('keeps its file if the project is now refused', async () => {
-    const { services, warnings } = await run(
-      { 'package.json': { scripts: { start: 'tsx watch a.ts' } } },
-      { former },
-    );
-    expect([services.web.build.dockerfile_inline, warnings]).toEqual([
-      'FROM node:24',
-      expect.stringContaining('for development'),
-    ]);
   });
 });
 

@@ -33,9 +33,8 @@ test.for([
   expect(made(files).start).toMatch(start);
 });
 
-test('Flask runs in one process, unless 0.5.0 has generated it', () => {
+test('Flask runs in one process', () => {
   expect(made({ 'app.py': flask }).start).not.toContain('--workers');
-  expect(made({ 'app.py': flask }, { isFormer: true }).start).toContain('--workers 2');
 });
 
 test('the suggested command runs the setup under __main__ with its conditions, and not its server', () => {
@@ -115,9 +114,4 @@ test('a setup in a try block that removes a file is suggested once, as valid Pyt
   const main =
     "def init_db():\n  os.remove('a')\nif __name__ == '__main__':\n  try:\n    init_db()\n    app.run()";
   expect(made({ 'app.py': flask + main }).warnings.join()).toMatch(/only once.*exec\("if True:/);
-});
-
-test('a Node.js server that 0.5.0 has generated stays one beside a tool in Python', () => {
-  const files = { 'package.json': { scripts: { start: 'node a.js' } }, 'tools/run.py': flask };
-  expect(made(files, { isFormer: true }).start).toBe('node a.js');
 });

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -7,11 +8,25 @@ import { lastOf } from '../../src/deploy/events.ts';
 import { addToOverrideFile } from '../../src/deploy/revisions/change-override.ts';
 import { loadGenerating } from '../../src/deploy/revisions/generated-variables.ts';
 import { sourceFolder } from '../../src/deploy/source-folder.ts';
+import { listContainers } from '../../src/api/containers.ts';
+import { AppError } from '../../src/base/app-error.ts';
+import { folderOf } from './folder.ts';
 
-/** Chooses and loads the files as a run does. `former`: the generated file that the application runs from. */
+/**
+ * Chooses and loads the files as a run does. `former`: the generated file that the application runs from.
+ * `inContainer`: the sources in its container.
+ */
 export async function run(
   files: Record<string, string | object>,
-  { former = '', override = '', variables = {}, file = [], ...options } = {},
+  {
+    former = '',
+    override = '',
+    variables = {},
+    file = [],
+    inContainer = null,
+    changedOptions = [],
+    ...options
+  } = {},
 ) {
   const cwd = mkdtempSync(join(tmpdir(), 'run-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
@@ -25,7 +40,14 @@ export async function run(
     : null;
   let text = override;
   const client = {
-    call: async (_, { body }) => {
+    bytes: async function* (_, { path: wanted }) {
+      const content = folderOf(inContainer).text(wanted.replace('/app/', ''));
+      if (content === null) throw new AppError({ code: 'ENGINE_PATH_MISSING', message: wanted });
+      writeFileSync(join(cwd, '.copied'), content);
+      yield execFileSync('tar', ['-c', '.copied'], { cwd });
+    },
+    call: async (operation, { body }) => {
+      if (operation === listContainers) return inContainer ? [{ id: '1', serviceName: 'web' }] : [];
       if (body?.additions)
         await addToOverrideFile({ projectName: 'shop', additions: body.additions }, client);
       text = body?.text ?? text;
@@ -34,14 +56,19 @@ export async function run(
   };
   const steps = withComposeFile(
     { cwd, env: {}, projectName: 'shop', variables, override, file },
-    { owner: 'shop', top: sourceFolder(cwd), options, client },
+    { owner: 'shop', top: sourceFolder(cwd), options, changedOptions, client },
   );
   let [step, warnings] = [await steps.next(), ''];
   for (; !step.done; step = await steps.next())
     if (step.value.kind === 'warning') warnings += `${step.value.message}\n`;
   const { services } = (await lastOf(loadGenerating(step.value, { services: [] }, { client: null })))
     .deployment.project;
-  return { services, warnings, cwd };
+  return {
+    services,
+    warnings,
+    cwd,
+    compose: new TextDecoder().decode(step.value.fileAt?.(path)?.content),
+  };
 }
 
 export const server = { 'package.json': { scripts: { start: 'node a.js' } } };

@@ -10,6 +10,7 @@ import type { Context } from '../context.ts';
 import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
+import { changedOptionRecords } from '../../model/app-options.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
 const buildCpuShares = 128;
@@ -63,6 +64,7 @@ export function commitJobOf(
     variables: variablesOf(queries, { project }),
     override: overrideOf(queries, project),
     options: storedAppOptions(queries, project),
+    changedOptions: queries.record(changedOptionRecords, parent ?? project)?.value,
     parentFile:
       parent === null
         ? undefined

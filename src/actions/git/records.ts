@@ -16,6 +16,8 @@ import {
 import { type Collection, collection } from '../../model/record.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
+import { changedOptionRecords } from '../../model/app-options.ts';
+import { followedTagRecords } from '../../model/git-followed-tag.ts';
 
 /** `id` tells it from an earlier source with the same name. */
 export type StoredSource = {
@@ -102,7 +104,15 @@ export function previewsOf(queries: Pick<Queries, 'records'>, project: string): 
 /** Removes everything that is kept about the runs of an application. */
 export function forgetRuns(table: RecordTable, project: string): void {
   for (const run of table.get(runRecords, project) ?? []) table.remove(logRecords, logKey(project, run));
-  for (const one of [runRecords, deliveryRecords, imageRecords, pauseRecords, uploadRecords])
+  for (const one of [
+    runRecords,
+    deliveryRecords,
+    imageRecords,
+    pauseRecords,
+    uploadRecords,
+    followedTagRecords,
+    changedOptionRecords,
+  ])
     table.remove(one, project);
 }
 

@@ -5,6 +5,7 @@ import {
   type AppOptions,
   appOptionRecords,
   appOptionsProblem,
+  changedOptionRecords,
   mergedAppOptions,
 } from '../../model/app-options.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
@@ -22,7 +23,15 @@ export function editAppOptions(
   { project, options }: { readonly project: string; readonly options: AppOptions | undefined },
 ): void {
   if (options === undefined) return;
-  const merged = mergedAppOptions(table.get(appOptionRecords, project) ?? {}, options);
+  const stored = table.get(appOptionRecords, project) ?? {};
+  const merged = mergedAppOptions(stored, options);
+  const changed = (['dir', 'port', 'startCommand', 'migrateCommand'] as const).filter(
+    (key) => stored[key] !== merged[key],
+  );
+  if (changed.length > 0)
+    table.put(changedOptionRecords, project, [
+      ...new Set([...(table.get(changedOptionRecords, project) ?? []), ...changed]),
+    ]);
   if (Object.keys(merged).length === 0) return table.remove(appOptionRecords, project);
   const problem = appOptionsProblem(merged);
   if (problem !== null) throw badRequest(problem);

@@ -3,6 +3,7 @@ import type { Client } from '../../api/client.ts';
 import { readRevision } from '../../api/revisions.ts';
 import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
+import { newestEdition } from '../../init/editions.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
 import { appOptionRows, type AppOptions, optionCommand } from '../../model/app-options.ts';
@@ -27,6 +28,7 @@ type Asking = {
   readonly top: Folder;
   readonly client: Client<unknown>;
   readonly options?: AppOptions | undefined;
+  readonly changedOptions?: readonly string[] | undefined;
   readonly parentFile?: string | undefined;
   readonly isUpload?: boolean | undefined;
 };
@@ -41,6 +43,7 @@ export async function* withComposeFile(source: ProjectSource, asking: Asking): R
     ...options,
     owner,
     top,
+    edition: newestEdition,
     suggest: (flags: string): string => optionCommand(asking, flags),
   };
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
@@ -56,14 +59,14 @@ async function* findFiles(
   given: RunOptions,
 ): Reporting<ChosenFiles> {
   const { dir = '.', top } = given;
-  const { revision } = await asking.client.call(readRevision, {
-    project: source.projectName ?? asking.owner,
-  });
+  const { client, parentFile, changedOptions = [] } = asking;
+  const project = source.projectName ?? asking.owner;
+  const { revision } = await client.call(readRevision, { project });
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
   const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
   const generating = withGeneratedFile(
     source,
-    asking.parentFile ?? generatedFileOf(revision?.source),
+    { project, client, changedOptions, parentFile, ownFile: generatedFileOf(revision?.source) },
     given,
   );
   if (asksToGenerate(source)) {

@@ -1,0 +1,115 @@
+import { isAppError } from '../base/app-error.ts';
+import { shellWord } from '../base/shell-word.ts';
+import { recipeOf } from './choose-recipe.ts';
+import { hasMisleadingFlags, lineOf } from './command.ts';
+import { startScriptIn } from './doubts.ts';
+import { inputsOf } from './guess-inputs.ts';
+import { nodeRecipe } from './node.ts';
+import { dockerfilePorts } from './own-dockerfile.ts';
+import { pythonRecipe } from './python.ts';
+import type { Folder, Recipe, RecipeOptions } from './recipe.ts';
+import { type Guesses, type GuessInputs, readDockerfile, type RunningFile } from './running-file.ts';
+import { keptSiteRecipe } from './static-site.ts';
+import { firstEdition } from './editions.ts';
+
+/**
+ * The recipe of an application that runs. Its runtime, command and port stay while their inputs are the same,
+ * whatever the present rules would guess. Errors: CLI_UNKNOWN_PROJECT.
+ */
+export function recipeKeeping(folder: Folder, running: RunningFile, options: RecipeOptions): Recipe {
+  const inputs = running.inputs ?? assumedInputs(folder, running, options);
+  const keepsStart =
+    options.startCommand === undefined &&
+    folder.text('Dockerfile') === null &&
+    inputsOf(folder, running, options).start === inputs.start;
+  const guessed = unlessRefused(() => recipeOf(folder, options));
+  const make = (given: RecipeOptions): Recipe =>
+    (keepsStart ? withRunningStart(folder, { running, guessed }, given) : null) ??
+    recipeOf(folder, given);
+  const started = make(options);
+  const keepsPort =
+    options.port === undefined &&
+    started.port !== running.port &&
+    inputsOf(folder, { ...guessesOf(started), port: running.port }, options).port === inputs.port;
+  const recipe = keepsPort ? make({ ...options, keptPort: running.port }) : started;
+  if (guessed === null) return recipe;
+  const kept = differences(guessesOf(recipe), guessesOf(guessed), options);
+  if (kept.length === 0) return { ...recipe, warnings: guessed.warnings };
+  // Without the former inputs, this very commit may be the one that has changed them.
+  return running.inputs === null
+    ? { ...recipe, warnings: [...recipe.warnings, ...kept] }
+    : { ...recipe, notes: [...recipe.notes, ...kept] };
+}
+
+export function guessesOf({ dockerfile, port }: Recipe): Guesses {
+  return { ...readDockerfile(dockerfile), port };
+}
+
+/** Stands in for inputs that are unknown. They count as unchanged, unless the guess can safely be repeated. */
+export function assumedInputs(
+  folder: Folder,
+  running: RunningFile,
+  options: RecipeOptions,
+): GuessInputs {
+  return hasSameRules(folder, running, options)
+    ? { start: '', port: '' }
+    : inputsOf(folder, running, options);
+}
+
+/**
+ * Whether the version that has generated an image without sources had today's rules for this project. Another result
+ * then means that the project has changed.
+ */
+function hasSameRules(
+  folder: Folder,
+  { runtime, port, edition }: RunningFile,
+  options: RecipeOptions,
+): boolean {
+  // Version 0.6.0 took a server with a flag such as --watch for a tool, and could serve a site instead.
+  if (runtime === 'site')
+    return edition !== firstEdition && !hasMisleadingFlags(startScriptIn(folder, '.'));
+  if (runtime !== 'own') return false;
+  // Version 0.5.0 did not look for a port in CMD.
+  const { exposed } = dockerfilePorts(folder.text('Dockerfile') ?? '', options);
+  return edition !== firstEdition || port !== null || exposed.length > 0;
+}
+
+/** null: the project can't be run in that way any more. */
+function withRunningStart(
+  folder: Folder,
+  { running, guessed }: { readonly running: RunningFile; readonly guessed: Recipe | null },
+  options: RecipeOptions,
+): Recipe | null {
+  const { runtime, command, dockerfile } = running;
+  if (dockerfile === null) return null;
+  if (runtime !== 'site') {
+    const find = runtime === 'node' ? nodeRecipe : pythonRecipe;
+    return unlessRefused(() => find(folder, { ...options, keptCommand: command }));
+  }
+  if (guessed?.workDir === null) return guessed;
+  return guessed === null && options.edition.refusesUnfit ? null : keptSiteRecipe(dockerfile);
+}
+
+/** Says what stays although a new application would get something else, and how to change it. */
+function differences(kept: Guesses, guessed: Guesses, { suggest, dir }: RecipeOptions): string[] {
+  const [line, guessedLine] = [lineOf(kept.command), lineOf(guessed.command)];
+  const startOf = (one: string): string => (one === '' ? 'a static site' : `\`${one}\``);
+  const sentence = (present: string, other: string, flags: string): string =>
+    `As in the last deployment, web has ${present}. A new application would get ${other}. ` +
+    `To change to that: ${suggest(flags)}`;
+  const anew = dir === undefined ? '--dir .' : "--dir ''";
+  const toStart = guessedLine === '' ? anew : `--start-command ${shellWord(guessedLine)}`;
+  if (line !== guessedLine) return [sentence(startOf(line), startOf(guessedLine), toStart)];
+  if (kept.port === guessed.port || guessed.port === null) return [];
+  const port = kept.port === null ? 'no port' : `port ${kept.port}`;
+  return [sentence(port, `port ${guessed.port}`, `--port ${guessed.port}`)];
+}
+
+function unlessRefused(find: () => Recipe | null): Recipe | null {
+  try {
+    return find();
+  } catch (error) {
+    if (isAppError(error, 'CLI_UNKNOWN_PROJECT')) return null;
+    throw error;
+  }
+}

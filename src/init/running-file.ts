@@ -1,0 +1,64 @@
+import { recordIn, textIn } from '../base/record.ts';
+import { parseDockerfile } from '../dockerfile/parse.ts';
+import { keepDataKey } from '../model/generated-keys.ts';
+import { writtenServices } from '../spec/print/add-to-file.ts';
+import { type Edition, firstEdition, newestEdition } from './editions.ts';
+
+/** What the generator has guessed about a project. */
+export type Guesses = {
+  /** `own`: the project has a Dockerfile. `site`: nginx serves its files. */
+  readonly runtime: 'node' | 'python' | 'site' | 'own';
+  /** The words of the generated CMD; none for `site` and `own`. */
+  readonly command: readonly string[];
+  readonly port: number | null;
+};
+
+/** A digest of what each guess was made from. `start` covers the runtime and the command. */
+export type GuessInputs = { readonly start: string; readonly port: string };
+
+/** The generated compose file that an application runs from. */
+export type RunningFile = Guesses & {
+  readonly edition: Edition;
+  /** null: the project has its own. */
+  readonly dockerfile: string | null;
+  /** Where the image has the application's sources. null: it may have none. */
+  readonly sourceDir: string | null;
+  /** null: a version before 0.7.0 has generated the file. */
+  readonly inputs: GuessInputs | null;
+};
+
+/** The last line of a generated file, which records the inputs of its guesses. Every later version reads it. */
+export function inputsLine({ start, port }: GuessInputs): string {
+  return `# inputs: start=${start} port=${port}\n`;
+}
+
+/** Reads a compose file that any version has generated for a run. */
+export function readRunningFile(text: string): RunningFile {
+  const [web = {}] = writtenServices(text);
+  const dockerfile =
+    textIn(recordIn(web, 'build') ?? {}, 'dockerfile_inline').replaceAll('$$', '$') || null;
+  const [, start, port] = /\n# inputs: start=(\w+) port=(\w+)\n$/.exec(text) ?? [];
+  return {
+    ...readDockerfile(dockerfile),
+    port: Array.isArray(web['expose']) ? Number(web['expose'][0]) : null,
+    edition: keepDataKey in web ? newestEdition : firstEdition,
+    dockerfile,
+    inputs: start === undefined || port === undefined ? null : { start, port },
+  };
+}
+
+/** Reads the final stage of a generated Dockerfile. */
+export function readDockerfile(
+  text: string | null,
+): Pick<RunningFile, 'runtime' | 'command' | 'sourceDir'> {
+  const stage = text === null ? undefined : parseDockerfile(text, 'Dockerfile').stages.at(-1);
+  if (stage === undefined) return { runtime: 'own', command: [], sourceDir: null };
+  const [image] = stage.from.base.text.split(':');
+  const { instructions } = stage;
+  return {
+    runtime: image === 'node' || image === 'python' ? image : 'site',
+    command: instructions.flatMap((one) => (one.name === 'cmd' ? one.command.words : [])),
+    sourceDir:
+      instructions.flatMap((one) => (one.name === 'workdir' ? one.value.text : [])).at(-1) ?? null,
+  };
+}
