@@ -23,7 +23,7 @@ secrets: { key: { file: ./key } }
 const written = ['/files/f', '/db/rows', '/anonymous/f', '/pages/f', '/shop.conf'];
 const given = ['/theme/css', '/run/secrets/key', '/built'];
 
-describe.for(['01a5c4fb', '9a7bd0f6', '4068f098', '1640a609'] as const)('%s', (commit) => {
+describe.for(['01a5c4fb', '9a7bd0f6', '4068f098', '1640a609', 'df04ae64'] as const)('%s', (commit) => {
   let lab: ReleaseLab;
   useRelease(commit, 2, (opened) => (lab = opened));
 

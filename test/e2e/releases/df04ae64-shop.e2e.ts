@@ -1,0 +1,3 @@
+import { testUsedShopFrom } from './used-shop.ts';
+
+testUsedShopFrom('df04ae64');
