@@ -62,15 +62,19 @@ test: suites        ## Run the checks, the unit tests and an end-to-end test of 
 	@:
 test-long: suites   ## Run all other tests: simulations, recorded cases and the remaining end-to-end tests
 	@:
-test-ci: suites     ## Run `test`, the tests of roles and of the upgrade, the changed files, and one shard of `test-long`: [BASE=commit]
+test-ci: suites     ## Run `test`, the tests of roles and of the upgrade, and some long tests that the change concerns: [BASE=commit]
 	@:
 # `make test test-long` is one run, with one result.
 suites: build
 	scripts/test.sh $(filter test test-long test-ci,$(MAKECMDGOALS))
 
 .PHONY: release-check
-release-check: build  ## Run every test file and lab that has not passed on these files: [SINCE=commit] [ONLY=test/e2e,lab] [SHARD=i/n] [SKIPS=allow] (root)
+release-check: build  ## Run every test file and lab that has not passed on these files: [PART=files,labs,vm] [SINCE=commit] [ONLY=test/e2e,lab] [SHARD=i/n] [SKIPS=allow] (root)
 	@node test/suites/release-check.ts
+
+.PHONY: test-durations
+test-durations: node_modules  ## Record how long the long tests have taken here, so that CI knows how many fit
+	node test/suites/write-durations.ts
 
 .PHONY: demo-images
 demo-images: node_modules  ## Build base images for the examples from Debian packages, and serve them on loopback as a mirror of docker.io

@@ -1,10 +1,10 @@
 // @ts-nocheck: only src/ is type-checked.
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
 import { chosenFiles } from './test/suites/chosen.ts';
+import { withHelpers } from './test/suites/needs.ts';
 import { unitFiles } from './test/suites/suites.ts';
 
 // What needs root, a runtime or a registry lives in test/e2e and has a runner of its own: `make e2e`.
@@ -21,19 +21,6 @@ function canShareProcess(file: string): boolean {
 
 function replacesParts(file: string): boolean {
   return file.startsWith('test/operators/') || /\bvi\./.test(readFileSync(file, 'utf8'));
-}
-
-/** A file, and all files below test/ that it imports, also through other ones. */
-function withHelpers(file: string): string[] {
-  const found = new Set([file]);
-  for (const one of found)
-    for (const [, path = ''] of readFileSync(one, 'utf8').matchAll(
-      /(?:from |import\(?\s*)'(\.[^']*\.ts)'/g,
-    )) {
-      const imported = join(dirname(one), path);
-      if (imported.startsWith('test/')) found.add(imported);
-    }
-  return [...found];
 }
 
 const shared = files.filter(canShareProcess);

@@ -86,16 +86,23 @@ with_containers() {  # with_containers suite|counted NAME …: runs the part, or
   if [ -z "$obstacle" ]; then "$@"; else echo "SKIPPED $2: $obstacle" >>"$COUNTS/parts"; fi
 }
 
-# CI runs one of the seven simulations and recorded cases. The same commit always gets the same one.
-turn=$(git rev-parse HEAD 2>/dev/null || echo 0)
-is_due() { [ "$SUITE" != short ] && { [ "$SUITE" != ci ] || [ $((0x${turn:0:6} % 7)) = "$1" ]; }; }
+# The long tests that the change concerns, and which of them CI runs.
+additions=.cache/test-additions.txt
+is_due() { [ "$SUITE" != short ] && { [ "$SUITE" != ci ] || grep -qx "runs $1" $additions; }; }
+
+left_out() {  # prints how many long tests CI has added, and the first of those that it had no time for
+  local names
+  mapfile -t names < <(sed -n 's/^left-out //p' $additions)
+  echo "Long tests that ran for this change: $(grep -c '^runs ' $additions) ($additions)"
+  [ ${#names[@]} = 0 ] || echo "LEFT OUT ${#names[@]} more, for lack of time: ${names[*]:0:3}${names[3]:+ …}"
+}
 
 # These runs are short here; their own make targets run them for longer.
 long_suite() {
-  ! is_due 0 || counted 'log under kill -9' wal-crash KILLS=10
-  ! is_due 1 || counted 'cases of the consensus core' raft-vectors
-  ! is_due 2 || counted 'cases of the Compose language' conformance
-  ! is_due 3 || with_containers counted 'managers under faults' chaos EPISODES=6
+  ! is_due wal-crash || counted 'log under kill -9' wal-crash KILLS=10
+  ! is_due raft-vectors || counted 'cases of the consensus core' raft-vectors
+  ! is_due conformance || counted 'cases of the Compose language' conformance
+  ! is_due chaos || with_containers counted 'managers under faults' chaos EPISODES=6
 }
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
@@ -107,9 +114,9 @@ in_idle_time() {
   if has_checks; then
     for target in "${checks[@]}"; do idle "$target" && touch "$COUNTS/$target.passed"; done
   fi
-  ! is_due 4 || idle sim-operators SEEDS=100
-  ! is_due 5 || idle sim SEEDS="${SEEDS:-300}"
-  ! is_due 6 || idle mutations SEEDS=5
+  ! is_due sim-operators || idle sim-operators SEEDS=100
+  ! is_due sim || idle sim SEEDS="${SEEDS:-300}"
+  ! is_due mutations || idle mutations SEEDS=5
 }
 
 count_checks() {  # each counts as one test
@@ -122,9 +129,9 @@ count_checks() {  # each counts as one test
 
 count_simulations() {
   shown() { cat "$COUNTS/$2" && count "$1" <"$COUNTS/$2"; }
-  ! is_due 4 || shown 'simulated operators' sim-operators
-  ! is_due 5 || shown 'simulated clusters' sim
-  ! is_due 6 || shown 'known mistakes' mutations
+  ! is_due sim-operators || shown 'simulated operators' sim-operators
+  ! is_due sim || shown 'simulated clusters' sim
+  ! is_due mutations || shown 'known mistakes' mutations
 }
 
 summary() {
@@ -132,6 +139,7 @@ summary() {
   sort -rn "$COUNTS/all-durations" >.cache/test-durations.txt
   printf '\nSummary, after %d min %d s (durations: .cache/test-durations.txt)\n' $((SECONDS / 60)) $((SECONDS % 60))
   cat "$COUNTS/parts"
+  [ "$SUITE" != ci ] || left_out
   node test/conformance/missing-sets.ts
   tee .cache/test-skipped.txt <"$COUNTS/all-skipped" | sed -n "1,${skipped_max}p"
   count=$(wc -l <"$COUNTS/all-skipped")
@@ -149,6 +157,10 @@ case $(printf '%s\n' "$@" | sort -u | xargs) in
   simulations) SUITE=simulations ;;
   *) echo 'usage: test.sh [test] [test-long | test-ci], or test.sh simulations' >&2; exit 2 ;;
 esac
+if [ "$SUITE" = ci ] && ! node test/suites/list-additions.ts | tee $additions; then
+  printf 'FAILED the tests for this change could not be chosen\n0 passed, 1 failed\n'
+  exit 1
+fi
 # Why tests can't start containers here. It stays empty if they can.
 obstacle=
 { scripts/can-run-containers.sh && SUITE=$SUITE scripts/e2e-packages.sh; } 2>&1 | tee "$COUNTS/output" ||

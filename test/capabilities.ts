@@ -32,3 +32,6 @@ export const needsOwners = skipUnless(
   process.getuid?.() === 0,
   'this user may not change the owners of files',
 );
+
+/** The reason to skip an end-to-end test on this kernel. The release check then runs its file in a VM. */
+export const kernelLacks = (feature: string): string => `the kernel has no ${feature}`;

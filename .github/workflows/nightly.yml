@@ -14,10 +14,10 @@ jobs:
       fail-fast: false
       matrix:
         target:
-          - release-check SKIPS=allow SHARD=1/4
-          - release-check SKIPS=allow SHARD=2/4
-          - release-check SKIPS=allow SHARD=3/4
-          - release-check SKIPS=allow SHARD=4/4
+          - release-check SKIPS=allow PART=files SHARD=1/2
+          - release-check SKIPS=allow PART=files SHARD=2/2
+          - release-check SKIPS=allow PART=labs
+          - release-check PART=vm
           - bench ONLY=all RUNS=1
     steps:
       - uses: actions/checkout@v4

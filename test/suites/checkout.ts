@@ -1,47 +1,66 @@
 import { spawnSync } from 'node:child_process';
-import { hash } from 'node:crypto';
-import { root } from './suites.ts';
+import { createHash, hash } from 'node:crypto';
+import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import { join } from 'node:path';
 
-/** Without a base to compare with, so many of the files that these commits have edited last count as changed. */
-const recent = { commits: 20, files: 1 };
+/** Without a base to compare with, what so many commits have edited counts as changed. */
+const recentCommits = 20;
 
-/** What git prints; '' if it fails, as in a directory without history. */
-function git(...args: string[]): string {
-  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 30 });
-  return status === 0 ? stdout.trim() : '';
+/** What git prints, split at line ends and zero bytes; nothing if it fails, as in a directory without history. */
+function git(dir: string, ...args: string[]): string[] {
+  const { status, stdout } = spawnSync('git', args, { cwd: dir, encoding: 'utf8', maxBuffer: 2 ** 30 });
+  return status === 0 ? stdout.split(/[\n\0]/).filter((line) => line !== '') : [];
 }
 
-const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
-const untracked = (): string[] => linesOf(git('ls-files', '--others', '--exclude-standard'));
+const untracked = (dir: string): string[] =>
+  git(dir, 'ls-files', '-z', '--others', '--exclude-standard');
 
-export const headCommit = (): string => git('rev-parse', 'HEAD');
+/** Names for the present files of a checkout. The digests don't depend on what is committed. */
+export type Source = {
+  /** `-` without git. */
+  readonly commit: string;
+  /** The digest of all files but Markdown. */
+  readonly code: string;
+  /** The digest of the Markdown files. */
+  readonly pages: string;
+};
 
-/** A name for the present files: the commit, and after a `+` the digest of what is not committed. */
-export function presentSource(): string {
-  const added = untracked();
-  const changes = git('diff', 'HEAD') + (added.length > 0 ? git('hash-object', '--', ...added) : '');
-  return headCommit() + (changes === '' ? '' : `+${hash('sha256', changes).slice(0, 8)}`);
+export function presentSource(dir: string): Source {
+  const [code, pages] = [createHash('sha256'), createHash('sha256')];
+  for (const file of [...git(dir, 'ls-files', '-z'), ...untracked(dir)].sort()) {
+    const path = join(dir, file);
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    if (stats === undefined || stats.isDirectory()) continue;
+    const content = stats.isSymbolicLink() ? readlinkSync(path) : hash('sha256', readFileSync(path));
+    const isProgram = (stats.mode & 0o100) !== 0;
+    (file.endsWith('.md') ? pages : code).update(JSON.stringify([file, isProgram, content]));
+  }
+  return {
+    commit: git(dir, 'rev-parse', 'HEAD')[0] ?? '-',
+    code: code.digest('hex').slice(0, 16),
+    pages: pages.digest('hex').slice(0, 16),
+  };
 }
 
 /** The commits from this one to the present one; none if git doesn't know it. */
-export function commitsSince(commit: string): string[] {
-  const first = git('rev-parse', '--verify', `${commit}^{commit}`);
-  return first === '' ? [] : [first, ...linesOf(git('rev-list', `${first}..HEAD`))];
+export function commitsSince(dir: string, commit: string): string[] {
+  const [first] = git(dir, 'rev-parse', '--verify', `${commit}^{commit}`);
+  return first === undefined ? [] : [first, ...git(dir, 'rev-list', `${first}..HEAD`)];
 }
 
 /**
- * Those of these files that are new or edited since BASE or the upstream branch. If the commit is level with both, they
- * are the files that were edited last. A file that has only moved doesn't count.
+ * The files that are new, edited or deleted since `base` or the upstream branch. If the commit is level with both, or
+ * has neither, they are those of the last commits. A file that has only moved doesn't count.
  */
-export function changedAmong(files: readonly string[]): string[] {
+export function changedFiles(dir: string, base = ''): string[] {
   const editedIn = (...command: string[]): string[] =>
-    linesOf(git(...command, '--name-status', '--find-renames', '--diff-filter=AMR'))
+    git(dir, ...command, '--name-status', '--find-renames')
       .filter((line) => !line.startsWith('R100'))
       .map((line) => line.split('\t').at(-1) ?? '');
-  const known = (names: string[]): string[] => [...new Set(names)].filter((one) => files.includes(one));
-  const base = [process.env['BASE'] ?? '', '@{upstream}']
-    .map((other) => git('merge-base', 'HEAD', other))
-    .find((commit) => commit !== '' && commit !== headCommit());
-  const last = base === undefined ? known(editedIn('log', `-${recent.commits}`, '--format=')) : [];
-  return known([...editedIn('diff', base ?? 'HEAD'), ...untracked(), ...last.slice(0, recent.files)]);
+  const [head] = git(dir, 'rev-parse', 'HEAD');
+  const fork = [base, '@{upstream}']
+    .flatMap((other) => git(dir, 'merge-base', 'HEAD', other))
+    .find((commit) => commit !== head);
+  const recent = fork === undefined ? editedIn('log', `-${recentCommits}`, '--format=') : [];
+  return [...new Set([...editedIn('diff', fork ?? 'HEAD'), ...untracked(dir), ...recent])].sort();
 }

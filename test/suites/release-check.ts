@@ -1,104 +1,133 @@
-// make release-check [SINCE=commit] [ONLY=beginning,…] [SHARD=i/n] [SKIPS=allow]: runs the checks, every test file and the short form
-// of every lab, but none that has already passed on these files. The last line is: N passed, N failed, N skipped.
+// make release-check [PART=files,labs,vm] [SINCE=commit] [ONLY=beginning,…] [SHARD=i/n] [SKIPS=allow]: runs each step that
+// has not passed on these files. The last line is: N passed, N failed, N skipped.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, openSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { hasPeers } from '../bench/peers/docker.ts';
-import { labs } from '../lab/labs.ts';
 import { commitsSince, presentSource } from './checkout.ts';
-import { lastRuns, recordRun, withoutPass } from './runs.ts';
-import { e2eFiles, root, unitFiles } from './suites.ts';
+import { digestFor } from './needs.ts';
+import { inVm, type Part, parts, releaseSteps, type Step } from './release-steps.ts';
+import { lastRuns, recordRun, type Verdict, verdictOf } from './runs.ts';
+import { kindOf, root } from './suites.ts';
 
 // The commands below have their own meaning for these variables.
-const { SINCE, ONLY, SHARD, SKIPS, MAKEFLAGS: _flags, MAKEOVERRIDES: _overrides, ...env } = process.env;
+const {
+  PART,
+  SINCE,
+  ONLY,
+  SHARD,
+  SKIPS,
+  MAKEFLAGS: _flags,
+  MAKEOVERRIDES: _overrides,
+  ...env
+} = process.env;
+const source = presentSource(root);
+if (source.commit === '-') refuse('the release check needs a clone that git can read');
 const [shard, shards] = (SHARD || '1/1').split('/').map(Number);
 if (!(Number.isInteger(shard) && shard >= 1 && shard <= shards))
   refuse(`SHARD must be like 2/8, not ${SHARD}`);
-const earlier = SINCE ? commitsSince(SINCE) : [];
-if (SINCE && earlier.length === 0) refuse(`SINCE must be a commit, not ${SINCE}`);
+const commits = SINCE ? commitsSince(root, SINCE) : [];
+if (SINCE && commits.length === 0) refuse(`SINCE must be a commit, not ${SINCE}`);
+const wantedParts = PART ? PART.split(',') : parts;
+if (!wantedParts.every((name) => parts.some((part) => part === name)))
+  refuse(`PART takes ${parts.join(', ')}, not ${PART}`);
 
-const make = ['make', '--no-print-directory', '-o', 'build'];
-const commands = new Map<string, string[]>([
-  ['check', [...make, 'check']],
-  ['simulations', ['scripts/test.sh', 'simulations']],
-  ...Object.entries(labs).map(([name, lab]): [string, string[]] => [
-    `lab-${name}`,
-    [...make, `lab-${name}`, ...(lab.short ?? [])],
-  ]),
-]);
-const labOf = (name: string) => labs[name.replace(/^lab-/, '')];
-
-const wanted = [...unitFiles(), ...e2eFiles(), ...commands.keys()]
-  .filter((name) => (ONLY ?? '').split(',').some((beginning) => name.startsWith(beginning)))
+const wanted = releaseSteps()
+  .filter(({ part }) => wantedParts.includes(part))
+  .filter(({ name }) => (ONLY ?? '').split(',').some((beginning) => name.startsWith(beginning)))
   .filter((_, index) => index % shards === shard - 1);
-if (wanted.length === 0) refuse(`no test file, lab or other step begins with ${ONLY}`);
-
-const source = presentSource();
-const isAccepted = (one: string): boolean => one === source || earlier.includes(one.split('+')[0]);
-const left = (): string[] => withoutPass(wanted, lastRuns(), isAccepted);
-const due = left();
-console.log(`${wanted.length - due.length} of ${wanted.length} steps have already passed.`);
+if (wanted.length === 0) refuse('no test file, lab or other step matches PART, ONLY and SHARD');
+const digests = new Map(wanted.map((step) => [step, digestFor(step.files, source)]));
+const stepsOf = (part: Part): Step[] => wanted.filter((step) => step.part === part);
+const dueOf = (part: Part): Step[] => having(stepsOf(part), 'failed', 'skipped');
 
 const logs = join('.cache', 'release-check');
 mkdirSync(join(root, logs), { recursive: true });
-const steps = due.filter((name) => commands.has(name));
-if (steps.includes('check')) await runStep('check');
-await runFiles(['vitest', 'run', '--reporter=dot', '--reporter=./test/suites/reporter.ts'], unitFiles());
-await runFiles(['scripts/e2e.sh'], e2eFiles());
-// Most labs wait most of the time, so two run at once, and the simulations use the time that they leave.
-const together = steps
-  .filter((name) => labOf(name) !== undefined && labOf(name).isAlone !== true)
-  .values();
-await Promise.all([
-  ...(steps.includes('simulations') ? [runStep('simulations')] : []),
-  ...[1, 2].map(async () => {
-    for (const name of together) await runStep(name);
-  }),
-]);
-for (const name of steps.filter((one) => labOf(one)?.isAlone === true)) await runStep(name);
-
-const runs = lastRuns();
-const isSkipped = (name: string): boolean =>
-  runs.get(name)?.result === 'skipped' && runs.get(name)?.source === source;
-const unproved = left();
-const failed = unproved.filter((name) => !isSkipped(name));
-console.log(`\nAfter ${Math.round(process.uptime() / 60)} minutes:`);
-for (const name of unproved.filter(isSkipped))
-  console.log(`SKIPPED ${name}: this machine lacks what it needs`);
-for (const name of failed)
-  console.log(`FAILED ${name}${commands.has(name) ? `: see ${logs}/${name}.log` : ''}`);
-const skippedCount = unproved.length - failed.length;
-if (skippedCount > 0 && SKIPS !== 'allow')
-  console.log('A skipped step proves nothing. If another machine has run it, add SKIPS=allow.');
 console.log(
-  `${wanted.length - unproved.length} passed, ${failed.length} failed, ${skippedCount} skipped`,
+  `${having(wanted, 'passed').length} of ${wanted.length} steps have already passed on these files.`,
 );
-process.exitCode = (SKIPS === 'allow' ? failed : unproved).length === 0 ? 0 : 1;
 
-/** The reporter records the result of each file. */
-async function runFiles([program, ...args]: string[], all: readonly string[]): Promise<void> {
-  const files = all.filter((file) => due.includes(file));
-  if (files.length > 0)
-    await once(spawn(program, [...args, ...files], { cwd: root, env, stdio: 'inherit' }), 'exit');
+for (const step of dueOf('files').filter(({ command }) => command !== undefined)) await runStep(step);
+await runFiles(dueOf('files').filter(({ command }) => command === undefined));
+await runLabs(dueOf('labs'));
+await runFiles(dueOf('vm'));
+for (const step of having(stepsOf('vm'), 'skipped')) await runStep(step, inVm(step.name));
+
+printSummary();
+const unproved = SKIPS === 'allow' ? having(wanted, 'failed') : having(wanted, 'failed', 'skipped');
+process.exitCode = unproved.length === 0 ? 0 : 1;
+
+/** Those of the steps that have one of these verdicts now. */
+function having(steps: readonly Step[], ...verdicts: Verdict[]): Step[] {
+  const runs = lastRuns();
+  return steps.filter((step) =>
+    verdicts.includes(verdictOf(runs.get(step.name), digests.get(step), commits)),
+  );
 }
 
-async function runStep(name: string): Promise<void> {
-  if (labOf(name)?.needsDocker === true && !hasPeers)
-    return recordRun({ name, result: 'skipped', source, seconds: 0 });
-  const [program, ...args] = commands.get(name) ?? [];
-  const [log, beganMs] = [openSync(join(root, logs, `${name}.log`), 'w'), performance.now()];
-  console.log(`${name}: running, see ${logs}/${name}.log`);
+/** Runs test files. The reporter records the result of each. */
+async function runFiles(steps: readonly Step[]): Promise<void> {
+  const runners = {
+    unit: ['vitest', 'run', '--reporter=dot', '--reporter=./test/suites/reporter.ts'],
+    e2e: ['scripts/e2e.sh'],
+  };
+  for (const [kind, [program, ...args]] of Object.entries(runners)) {
+    const files = steps.map(({ name }) => name).filter((file) => kindOf(file) === kind);
+    if (files.length > 0)
+      await once(spawn(program, [...args, ...files], { cwd: root, env, stdio: 'inherit' }), 'exit');
+  }
+}
+
+/** Runs two labs at once, because most of them wait most of the time. The simulations use the time that they leave. */
+async function runLabs(steps: readonly Step[]): Promise<void> {
+  const together = steps.filter(({ lab }) => lab !== undefined && lab.isAlone !== true).values();
+  await Promise.all([
+    ...steps.filter(({ lab }) => lab === undefined).map((step) => runStep(step)),
+    ...[1, 2].map(async () => {
+      for (const step of together) await runStep(step);
+    }),
+  ]);
+  for (const step of steps.filter(({ lab }) => lab?.isAlone === true)) await runStep(step);
+}
+
+async function runStep(step: Step, [program, ...args] = step.command): Promise<void> {
+  const run = { name: step.name, digest: digests.get(step), commit: source.commit };
+  if (step.lab?.needsDocker === true && !hasPeers)
+    return recordRun({ ...run, result: 'skipped', seconds: 0 });
+  const logPath = join(logs, `${basename(step.name)}.log`);
+  const [log, beganMs] = [openSync(join(root, logPath), 'w'), performance.now()];
+  console.log(`${step.part}: ${step.name} is running, see ${logPath}`);
   const [code] = await once(
     spawn(program, args, { cwd: root, env, stdio: ['ignore', log, log] }),
     'exit',
   );
-  const [result, seconds] = [
-    code === 0 ? 'passed' : 'failed',
-    (performance.now() - beganMs) / 1000,
-  ] as const;
-  recordRun({ name, result, source, seconds });
-  console.log(`${name}: ${result} after ${Math.round(seconds)} s`);
+  const result = code === 0 ? 'passed' : 'failed';
+  const seconds = (performance.now() - beganMs) / 1000;
+  recordRun({ ...run, result, seconds });
+  console.log(`${step.part}: ${step.name} has ${result} after ${Math.round(seconds)} s`);
+}
+
+function printSummary(): void {
+  const runs = lastRuns();
+  console.log(`\nAfter ${Math.round(process.uptime() / 60)} minutes (logs: ${logs}):`);
+  for (const { name } of having(wanted, 'older'))
+    console.log(
+      `OLDER ${name}: passed at ${runs.get(name).commit.slice(0, 8)}, and has not run on these files`,
+    );
+  const skipped = having(wanted, 'skipped');
+  for (const { name } of skipped) console.log(`SKIPPED ${name}: this machine lacks what it needs`);
+  for (const { name } of having(wanted, 'failed')) console.log(`FAILED ${name}`);
+  if (skipped.length > 0 && SKIPS !== 'allow')
+    console.log('A skipped step proves nothing. If another machine has run it, add SKIPS=allow.');
+  for (const part of parts)
+    console.log(`${part}: ${stepsOf(part).length > 0 ? countsOf(stepsOf(part)) : 'not asked for'}`);
+  console.log(countsOf(wanted));
+}
+
+function countsOf(steps: readonly Step[]): string {
+  const verdicts: Verdict[] = ['passed', 'failed', 'skipped', ...(SINCE ? ['older' as const] : [])];
+  return verdicts.map((verdict) => `${having(steps, verdict).length} ${verdict}`).join(', ');
 }
 
 function refuse(message: string): never {

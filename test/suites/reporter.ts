@@ -2,11 +2,13 @@ import type { SerializedError } from 'vitest';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { secondsOf } from '../count-reporter.ts';
 import { presentSource } from './checkout.ts';
+import { dependsOnKernel, digestFor } from './needs.ts';
 import { recordRun, type Run } from './runs.ts';
+import { root } from './suites.ts';
 
 /** Records the result of each test file that has run as a whole. */
 export default class RunReporter implements Reporter {
-  readonly #source = presentSource();
+  readonly #source = presentSource(root);
   #isFiltered = false;
 
   onInit({ config }: Vitest): void {
@@ -26,12 +28,16 @@ export default class RunReporter implements Reporter {
 
   #record(module: TestModule, result: Run['result']): void {
     const name = module.relativeModuleId;
-    if (!this.#isFiltered) recordRun({ name, result, source: this.#source, seconds: secondsOf(module) });
+    if (this.#isFiltered) return;
+    const digest = digestFor([name], this.#source);
+    recordRun({ name, result, digest, commit: this.#source.commit, seconds: secondsOf(module) });
   }
 }
 
 function resultOf(module: TestModule): Run['result'] {
-  const has = (state: 'pending' | 'passed'): boolean => [...module.children.allTests(state)].length > 0;
+  const has = (state: 'pending' | 'passed' | 'skipped'): boolean =>
+    [...module.children.allTests(state)].length > 0;
   if (!['passed', 'skipped'].includes(module.state()) || has('pending')) return 'failed';
+  if (has('skipped') && dependsOnKernel(module.relativeModuleId)) return 'skipped';
   return has('passed') ? 'passed' : 'skipped';
 }

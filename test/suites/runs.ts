@@ -7,37 +7,36 @@ export type Run = {
   readonly name: string;
   /** `skipped`: the machine lacked what all its tests need. */
   readonly result: 'passed' | 'skipped' | 'failed';
-  /** The result of `presentSource` when the run began. */
-  readonly source: string;
+  /** The result of `digestFor` when the run began. */
+  readonly digest: string;
+  readonly commit: string;
   readonly seconds: number;
 };
 
 const path = join(root, '.cache', 'test-runs.txt');
 
 /** Appends a line, so that several runs can write at once, and an interrupted one keeps what it has done. */
-export function recordRun({ name, result, source, seconds }: Run): void {
+export function recordRun({ name, result, digest, commit, seconds }: Run): void {
   mkdirSync(dirname(path), { recursive: true });
-  appendFileSync(path, `${name} ${result} ${source || '-'} ${seconds.toFixed(1)}\n`);
+  appendFileSync(path, `${name} ${result} ${digest} ${commit} ${seconds.toFixed(1)}\n`);
 }
 
 export function lastRuns(text = existsSync(path) ? readFileSync(path, 'utf8') : ''): Map<string, Run> {
-  const lines = text.matchAll(/^(\S+) (passed|skipped|failed) (\S+) ([\d.]+)$/gm);
-  return new Map(
-    lines.map(([, name, result, source, seconds]) => [
-      name,
-      { name, result, source, seconds: Number(seconds) } as Run,
-    ]),
-  );
+  const lines = text.matchAll(/^(\S+) (passed|skipped|failed) (\S+) (\S+) (\d+\.\d)$/gm);
+  const runs = new Map<string, Run>();
+  for (const [, name, result, digest, commit, seconds] of lines) {
+    const former = runs.get(name);
+    // A pass in the VM still counts after this kernel has skipped the same file.
+    if (result === 'skipped' && former?.result === 'passed' && former.digest === digest) continue;
+    runs.set(name, { name, result, digest, commit, seconds: Number(seconds) } as Run);
+  }
+  return runs;
 }
 
-/** The names whose last run has not passed on an accepted source. */
-export function withoutPass(
-  names: readonly string[],
-  runs: ReadonlyMap<string, Run>,
-  isAccepted: (source: string) => boolean,
-): string[] {
-  return names.filter((name) => {
-    const last = runs.get(name);
-    return last?.result !== 'passed' || !isAccepted(last.source);
-  });
+/** `older`: it has passed on other files, at one of the accepted commits. A step without a result has `failed`. */
+export type Verdict = Run['result'] | 'older';
+
+export function verdictOf(last: Run | undefined, digest: string, commits: readonly string[]): Verdict {
+  if (last?.digest === digest) return last.result;
+  return last?.result === 'passed' && commits.includes(last.commit) ? 'older' : 'failed';
 }

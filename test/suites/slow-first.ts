@@ -1,7 +1,8 @@
 import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { usualSeconds } from './durations.ts';
 import { lastRuns } from './runs.ts';
-import { root } from './suites.ts';
+import { root, suiteOf } from './suites.ts';
 
 /** Vitest goes by the size of a file, and would leave one worker alone with a slow file at the end. */
 export class SlowFirst extends BaseSequencer {
@@ -17,6 +18,7 @@ export class SlowFirst extends BaseSequencer {
 
 /** For a file that has not run on this machine. */
 function guessedSeconds(file: string): number {
+  if (suiteOf(file) === 'long') return usualSeconds(file);
   if (/^test\/e2e\/(releases|manual|ui)\//.test(file)) return 200;
   return /^test\/e2e\/(cluster|product|install)\//.test(file) ? 60 : 20;
 }

@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { releases } from '../e2e/releases/release.ts';
-import { fc } from '../property.ts';
-import { lastRuns, withoutPass } from './runs.ts';
-import { e2eFiles, filesOfCi, root, suiteOf, unitFiles } from './suites.ts';
+import { digestFor } from './needs.ts';
+import { releaseSteps } from './release-steps.ts';
+import { lastRuns, verdictOf } from './runs.ts';
+import { e2eFiles, root, suiteOf, unitFiles } from './suites.ts';
 
 const all = [unitFiles(), e2eFiles()];
 const isFixed = (file) => suiteOf(file) !== 'long';
@@ -32,48 +33,41 @@ test('CI always runs the tests of roles, permits and escapes', () => {
 
 test('CI always runs the upgrade of a machine and of a cluster from the last release', () => {
   const last = Object.keys(releases).at(-1);
-  const names = [last, `${last}-cluster`].map((name) => `test/e2e/releases/${name}.ci.e2e.ts`);
+  const names = [last, `${last}-cluster`, `${last}-pushes`].map(
+    (name) => `test/e2e/releases/${name}.ci.e2e.ts`,
+  );
   expect(e2eFiles()).toEqual(expect.arrayContaining(names));
 });
 
-test('a commit always gets the same files, with the fixed and the changed ones', () => {
-  fc.assert(
-    fc.property(fc.string(), fc.constantFrom(...all), fc.nat(), (commit, files, at) => {
-      const changed = [files[at % files.length]];
-      const chosen = filesOfCi(files, { commit, changed });
-      expect(filesOfCi(files, { commit, changed })).toEqual(chosen);
-      expect(chosen).toEqual(expect.arrayContaining([...changed, ...files.filter(isFixed)]));
-      expect(chosen.length).toBeLessThan(files.length);
-    }),
-    { numRuns: 20 },
-  );
+test.for([
+  [['passed new c1 1.0'], 'passed'],
+  [['passed old c1 1.0'], 'failed'],
+  [['passed old c2 1.0'], 'older'],
+  [['passed old c2 1.0', 'failed old c2 1.0'], 'failed'],
+  [['passed new c2 1.0', 'failed new c2 1.0'], 'failed'],
+  [['failed new c2 1.0', 'passed new c2 1.0'], 'passed'],
+  [['passed old c1 1.0', 'skipped new c2 0.0'], 'skipped'],
+  [['passed new c2 1.0', 'skipped new c2 0.0'], 'passed'],
+  [['passed new c'], 'failed'],
+  [[], 'failed'],
+])('with SINCE=c2, the runs %j count as %s for the new files', ([lines, verdict]) => {
+  const runs = lastRuns(lines.map((line) => `step ${line}`).join('\n'));
+  expect(verdictOf(runs.get('step'), 'new', ['c2'])).toBe(verdict);
 });
 
-test.for(all.map((files) => [files]))('the shards of many commits have every file', ([files]) => {
-  const commits = Array.from({ length: 400 }, (_, index) => String(index));
-  const reached = new Set(commits.flatMap((commit) => filesOfCi(files, { commit, changed: [] })));
-  expect(files.filter((file) => !reached.has(file))).toEqual([]);
-});
+const steps = releaseSteps();
 
-test('a release check only leaves out what has last passed on an accepted source', () => {
-  const runs = lastRuns(
-    [
-      'done passed new 1.0',
-      'old passed former 1.0',
-      'broken passed new 1.0',
-      'broken failed new 1.0',
-      'mended failed new 1.0',
-      'mended passed new 1.0',
-      'lacking skipped new 0.0',
-      'torn passed ne',
-    ].join('\n'),
-  );
-  const names = ['done', 'old', 'broken', 'mended', 'lacking', 'torn', 'unknown'];
-  expect(withoutPass(names, runs, (source) => source === 'new')).toEqual([
-    'old',
-    'broken',
-    'lacking',
-    'torn',
-    'unknown',
-  ]);
+test.for([
+  ['check', 'files', 'code+pages'],
+  ['test/e2e/manual/guide.e2e.ts', 'files', 'code+pages'],
+  ['test/e2e/cluster/backup.e2e.ts', 'files', 'code+pages'],
+  ['test/e2e/cluster/nodes.e2e.ts', 'files', 'code'],
+  ['test/e2e/product/logs.e2e.ts', 'files', 'code'],
+  ['lab-demo', 'labs', 'code'],
+  ['lab-import', 'labs', 'code+pages'],
+  ['test/e2e/net/kernel-wireguard.e2e.ts', 'vm', 'code'],
+])('%s belongs to the part %s, and its pass to the %s', ([name, part, digest]) => {
+  const step = steps.find((one) => one.name === name);
+  expect(step.part).toBe(part);
+  expect(digestFor(step.files, { commit: '', code: 'code', pages: 'pages' })).toBe(digest);
 });

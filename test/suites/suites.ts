@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -6,9 +5,6 @@ export const root = join(import.meta.dirname, '..', '..');
 
 /** So many end-to-end files run at a time. They wait for containers most of the time. */
 export const e2eWorkers = 3;
-
-/** CI runs one of so many parts of the long files. */
-export const shardCounts = { unit: 8, e2e: 32 };
 
 export const unitFiles = (): string[] =>
   globSync('test/**/*.test.ts', { cwd: root, exclude: ['test/e2e/**'] }).sort();
@@ -23,18 +19,4 @@ const foldersOfCi = /^test\/(?:cli|engine|membership|os|wire)\//;
 export function suiteOf(file: string): string {
   const [, named] = /\.(short|ci|long)\.(?:test|e2e)\.ts$/.exec(file) ?? [];
   return named ?? (kindOf(file) === 'e2e' ? 'long' : foldersOfCi.test(file) ? 'ci' : 'short');
-}
-
-/** The files that CI runs for a commit: the suites `short` and `ci`, the changed files, and one shard of the others. */
-export function filesOfCi(
-  files: readonly string[],
-  { commit, changed }: { readonly commit: string; readonly changed: readonly string[] },
-): string[] {
-  const number = Number.parseInt(hash('sha256', commit).slice(0, 8), 16);
-  const shard = files
-    .filter((file) => suiteOf(file) === 'long')
-    .filter((file, index) => (index + number) % shardCounts[kindOf(file)] === 0);
-  return files.filter(
-    (file) => suiteOf(file) !== 'long' || changed.includes(file) || shard.includes(file),
-  );
 }

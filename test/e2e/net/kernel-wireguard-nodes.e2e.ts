@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { kernelLacks } from '../../capabilities.ts';
 import { clusterState, containerIp, containerIp6, keysOf, openNodes } from './nodes.ts';
 
 // Development machines may have no WireGuard in the kernel: `make vm-test` runs this on Debian's.
@@ -8,7 +9,7 @@ test("two nodes connect their containers with the kernel's WireGuard, and send n
   const nodes = openNodes([1, 2]);
   try {
     const added = nodes.lab.run('ip link add try type wireguard 2>&1 && ip link del try || true');
-    skip(added !== '', 'the kernel has no WireGuard');
+    skip(added !== '', kernelLacks('WireGuard'));
     const both = [...nodes.nodes.values()];
     const keys = await keysOf(nodes);
     for (const node of both)

@@ -3,6 +3,7 @@ import { parseCidr, parseIp } from '../../../src/base/cidr.ts';
 import { inNetworkNamespace } from '../../../src/os/netns.ts';
 import { kernelLink } from '../../../src/os/wireguard-kernel.ts';
 import { makeWireguardKey, publicKeyOf } from '../../../src/os/wireguard.ts';
+import { kernelLacks } from '../../capabilities.ts';
 import { openLab } from './lab.ts';
 import type { Lab } from './lab.ts';
 
@@ -15,7 +16,7 @@ afterAll(() => lab.clean());
 
 test("the kernel's WireGuard is configured, read and used", async ({ skip }) => {
   const isMissing = lab.run('ip link add try type wireguard 2>&1 && ip link del try || true') !== '';
-  skip(isMissing, 'the kernel has no WireGuard');
+  skip(isMissing, kernelLacks('WireGuard'));
   const { path } = await lab.neighbour();
   const keys = [makeWireguardKey(), makeWireguardKey()].map((privateKey) => ({
     privateKey,

@@ -1,0 +1,65 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { fc } from '../property.ts';
+import { additionsMax, additionsOf, testsMatching } from './additions.ts';
+import { usualSeconds } from './durations.ts';
+import { e2eFiles, kindOf, root, suiteOf, unitFiles } from './suites.ts';
+import { simulations, testsOfFolders } from './tests-of-folders.ts';
+
+const files = [...unitFiles(), ...e2eFiles()];
+const long = files.filter((file) => suiteOf(file) === 'long');
+const foldersOf = (glob) => globSync(`${glob}/`, { cwd: root });
+const sources = Object.keys(testsOfFolders)
+  .flatMap(foldersOf)
+  .map((folder) => `${folder}/a.ts`);
+
+test('the table has a row for each module, and only names what exists', () => {
+  expect(foldersOf('src/*').filter((folder) => !sources.includes(`${folder}/a.ts`))).toEqual([]);
+  expect(Object.keys(testsOfFolders).filter((glob) => foldersOf(glob).length === 0)).toEqual([]);
+  const entries = Object.values(testsOfFolders).flat();
+  expect(entries.filter((glob) => testsMatching(glob, long).length === 0)).toEqual([]);
+  const inScript = readFileSync(join(root, 'scripts/test.sh'), 'utf8').match(/(?<=! is_due )\S+/g);
+  expect(new Set(inScript)).toEqual(new Set(simulations));
+});
+
+test('a change gets the tests of its folder, and no others', () => {
+  expect(additionsOf(['src/kubernetes/a.ts', 'src/net/README.md', 'docs/logs.md'], files)).toEqual({
+    chosen: ['test/kubernetes/convert.long.test.ts', 'test/e2e/kubernetes/manifests.e2e.ts'],
+    leftOut: [],
+  });
+  expect(additionsOf(['src/raft/a.ts'], files).chosen).toContain('sim');
+});
+
+test('a new test file comes first, and a folder with many tests leaves time for another', () => {
+  const added = 'test/e2e/new.e2e.ts';
+  const { chosen } = additionsOf(
+    ['src/cli/a.ts', 'src/cli/b.ts', 'src/signing/a.ts', added],
+    [...files, added],
+  );
+  expect(chosen[0]).toBe(added);
+  expect(chosen).toContain('test/e2e/images/signatures.e2e.ts');
+});
+
+test('no change exceeds the bounds, and a changed test is either run or named', () => {
+  fc.assert(
+    fc.property(fc.subarray(sources), fc.subarray(long), (code, tests) => {
+      const { chosen, leftOut } = additionsOf([...code, ...tests], files);
+      for (const kind of ['unit', 'e2e']) {
+        const ofKind = chosen.filter((name) => long.includes(name) && kindOf(name) === kind);
+        expect(ofKind.reduce((sum, file) => sum + usualSeconds(file), 0)).toBeLessThanOrEqual(
+          additionsMax[kind],
+        );
+      }
+      expect(chosen.filter((name) => simulations.includes(name)).length).toBeLessThanOrEqual(1);
+      expect(tests.filter((file) => chosen.includes(file) === leftOut.includes(file))).toEqual([]);
+    }),
+    {
+      numRuns: 10,
+      examples: [
+        [sources, long],
+        [sources, []],
+      ],
+    },
+  );
+});
