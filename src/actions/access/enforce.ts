@@ -5,6 +5,7 @@ import type { Context } from '../context.ts';
 import { tooWeak } from './access.ts';
 import type { AuditedCall } from './audited-call.ts';
 import { confine } from '../confine/requests.ts';
+import { onlyListedFields } from './listed-fields.ts';
 import { errorWithoutOthers, withoutOthers } from './other-names.ts';
 import { allRules } from './rules/all.ts';
 import { Scope } from './scope.ts';
@@ -37,7 +38,8 @@ export async function enforce(
   const hasSentences = operation.response.kind !== 'bytes';
   const show = async (value: unknown): Promise<unknown> => {
     const shown = rule.show === undefined ? value : await rule.show(value, scope);
-    return hasSentences ? withoutOthers(shown, scope) : shown;
+    if (!hasSentences) return shown;
+    return withoutOthers(scope.isViewer ? onlyListedFields(operation, shown) : shown, scope);
   };
   return { input, screen: { show, explain: (error) => errorWithoutOthers(error, scope) } };
 }

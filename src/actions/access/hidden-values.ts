@@ -1,5 +1,6 @@
 import type { InspectedContainer } from '../../api/inspected-container.ts';
 import { isRecord } from '../../base/record.ts';
+import type { AppOptions } from '../../model/app-options.ts';
 
 // What viewers don't see. Compose files put variables into commands and options, too, so those are hidden as well.
 
@@ -56,7 +57,6 @@ export function hideInContainer(container: InspectedContainer): InspectedContain
   const { Health } = State;
   return {
     ...container,
-    Request: undefined,
     Path: hideArguments([container.Path])[0] ?? '',
     Args: Args.length === 0 ? [] : [hidden],
     Config: hideInConfig(Config),
@@ -76,21 +76,27 @@ export function hideInContainer(container: InspectedContainer): InspectedContain
   };
 }
 
-type Hider = (value: unknown) => unknown;
-
-/** Hides the named keys of an object, and drops its extensions, where files keep the blocks that they share. */
-function within(hiders: Readonly<Record<string, Hider>>): (value: unknown) => unknown {
-  return (value) => {
-    if (!isRecord(value)) return value;
-    const kept = Object.entries(value).filter(([key]) => !key.startsWith('x-'));
-    const hide = (key: string, one: unknown): unknown =>
-      Object.hasOwn(hiders, key) ? hiders[key]?.(one) : withoutExtensions(one);
-    return Object.fromEntries(kept.map(([key, one]) => [key, hide(key, one)]));
+/** A line for a shell can begin with a variable, so all of it is hidden. */
+export function hideInOptions(options: AppOptions): AppOptions {
+  const { buildCommand, startCommand, migrateCommand } = options;
+  return {
+    ...options,
+    ...(buildCommand && { buildCommand: hidden }),
+    ...(startCommand && { startCommand: hidden }),
+    ...(migrateCommand && migrateCommand !== 'none' && { migrateCommand: hidden }),
   };
 }
 
-function withoutExtensions(value: unknown): unknown {
-  return Array.isArray(value) ? value.map(withoutExtensions) : within({ labels: (all) => all })(value);
+type Hider = (value: unknown) => unknown;
+
+/** Hides the named keys of an object. */
+function within(hiders: Readonly<Record<string, Hider>>): (value: unknown) => unknown {
+  return (value) => {
+    if (!isRecord(value)) return value;
+    const hide = (key: string, one: unknown): unknown =>
+      Object.hasOwn(hiders, key) ? hiders[key]?.(one) : one;
+    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, hide(key, one)]));
+  };
 }
 
 function each(hide: (value: unknown) => unknown): Hider {
@@ -108,7 +114,7 @@ const words: Hider = (value) => (Array.isArray(value) ? hideArguments(value.map(
 const command: Hider = (value) => (Array.isArray(value) && value.length > 0 ? [hidden] : value);
 const hooks = each(within({ command, environment: values }));
 const volume = within({ driver_opts: values });
-const data = each(within({ content: () => hidden }));
+const data = each(within({ content: () => hidden, driver_opts: values }));
 
 const service = within({
   environment: values,
@@ -123,8 +129,6 @@ const service = within({
     additional_contexts: each(hideLogin),
   }),
   provider: within({ options: () => ({}) }),
-  develop: () => undefined,
-  labels: (all) => all,
   pre_start: hooks,
   post_start: hooks,
   pre_stop: hooks,
@@ -137,12 +141,11 @@ function hideLogin(url: unknown): unknown {
 const project = within({
   services: each(service),
   volumes: each(volume),
-  networks: each(within({})),
   secrets: data,
   configs: data,
 });
 
-// NOTE: these three only replace texts by texts, and drop optional keys.
+// NOTE: these three only replace texts by texts.
 export const hideInService = <T>(spec: T): T => service(spec) as T;
 export const hideInVolumes = <T>(volumes: T): T => each(volume)(volumes) as T;
 export const hideInProject = <T>(model: T): T => project(model) as T;

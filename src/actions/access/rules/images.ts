@@ -32,8 +32,7 @@ export const imageRules: readonly Rule[] = [
   }),
   rule(images.inspectImage, {
     check: checkImage,
-    show: (found, { isViewer }) =>
-      isViewer ? { ...found, Config: hideInConfig({ ...found.Config, OnBuild: undefined }) } : found,
+    show: (found, { isViewer }) => (isViewer ? { ...found, Config: hideInConfig(found.Config) } : found),
   }),
   // The steps of a build contain its arguments.
   rule(transfers.imageHistory, { role: 'deployer', check: checkImage }),

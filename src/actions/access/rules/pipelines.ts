@@ -1,9 +1,8 @@
 import * as git from '../../../api/git.ts';
 import { listPermits } from '../../../api/permits.ts';
 import { deployUpload, sendUploadFiles } from '../../../api/uploads.ts';
-import type { GitRun } from '../../../model/git.ts';
+import { hideInOptions } from '../hidden-values.ts';
 import { ofProject, type Rule, rule } from '../rule.ts';
-import type { Scope } from '../scope.ts';
 
 /** Repositories and permits. */
 export const pipelineRules: readonly Rule[] = [
@@ -12,13 +11,12 @@ export const pipelineRules: readonly Rule[] = [
     show: (all, scope) =>
       all
         .filter((one) => scope.has(one.project))
-        .map((one) => ({ ...one, lastRun: one.lastRun && shown(one.lastRun, scope) })),
+        .map((one) =>
+          scope.isViewer && one.options ? { ...one, options: hideInOptions(one.options) } : one,
+        ),
   }),
-  ofProject(git.listGitRuns, { show: (all, scope) => all.map((one) => shown(one, scope)) }),
-  ofProject(git.listGitPreviews, {
-    show: (all, scope) =>
-      all.map((one) => ({ ...one, lastRun: one.lastRun && shown(one.lastRun, scope) })),
-  }),
+  ofProject(git.listGitRuns),
+  ofProject(git.listGitPreviews),
   ofProject(git.syncGitPreviews),
   ofProject(git.putGitSource),
   ofProject(git.removeGitSource),
@@ -30,8 +28,3 @@ export const pipelineRules: readonly Rule[] = [
   ofProject(deployUpload),
   ofProject(sendUploadFiles),
 ];
-
-/** An error can quote the value of a variable. */
-function shown(run: GitRun, { isViewer }: Scope): GitRun {
-  return isViewer ? { ...run, message: undefined } : run;
-}

@@ -62,9 +62,7 @@ export const projectRules: readonly Rule[] = [
   ofProject(revisions.changeVariables),
   ofProject(revisions.generateVariables),
   ofProject(settleOptions),
-  ofProject(revisions.readOverride, {
-    show: (found, { isViewer }) => (isViewer ? {} : found),
-  }),
+  ofProject(revisions.readOverride),
   ofProject(sources.readSource),
   ofProject(sources.deploySource),
   ofProject(sources.findNewerImages),

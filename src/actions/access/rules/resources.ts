@@ -102,11 +102,7 @@ export const resourceRules: readonly Rule[] = [
         scope.owns(scope.context.queries.get('secret', id) ?? scope.context.queries.get('config', id)),
       ),
   }),
-  rule(data.inspectData, {
-    check: checkData,
-    // A config may be written from variables.
-    show: ({ dataBase64, ...found }, { isViewer }) => (isViewer ? found : { ...found, dataBase64 }),
-  }),
+  rule(data.inspectData, { check: checkData }),
   rule(data.createData, { check: ({ kind, body }, scope) => scope.requireName(kind, body.name) }),
   rule(data.labelData, { check: checkData }),
   rule(data.removeData, { check: checkData }),

@@ -44,5 +44,5 @@ function shown(problem: ClusterProblem, scope: Scope): ClusterProblem[] {
   if ((projectName === null && subject.type !== 'container') || !scope.has(projectName)) return [];
   if (subject.type === 'backup')
     return [{ ...brief, fix: 'ask an admin, who can see the backup schedules' }];
-  return [scope.isViewer || subject.type === 'node' ? brief : problem];
+  return [subject.type === 'node' ? brief : problem];
 }
