@@ -79,14 +79,12 @@ export function newsTexts(revision: News): string[] {
   ];
 }
 
-/** Where a deployment has come from, in a few words each. A revision shows its own number, and not that of its run. */
+/** Where a deployment has come from, in a few words each. */
 export function originTexts(
   shown: Shown & {
-    readonly number?: number | null;
     readonly dataRestores?: readonly { readonly timeMs: number; readonly from: string }[] | undefined;
   },
 ): string[] {
-  const isRevision = typeof shown.number === 'number';
   const { user, subject, author, run, upload, restores, restoredFrom, adoptedFrom } = shown;
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
   const isOfRoot = user === undefined || user === unnamed.socket;
@@ -100,9 +98,7 @@ export function originTexts(
       ? []
       : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),
     ...(upload === undefined ? [] : [uploadTexts[upload]]),
-    ...(run === undefined || upload !== undefined
-      ? []
-      : [isRevision ? 'from the repository' : `from run ${run} of the repository`]),
+    ...(run === undefined || upload !== undefined ? [] : [`from run ${run} of the repository`]),
     ...(isNamed ? [`deployed by ${isOfRoot ? 'root' : user}`] : []),
     ...(shown.dataRestores ?? []).map(
       ({ timeMs, from }) =>

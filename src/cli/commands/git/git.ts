@@ -113,8 +113,18 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
     PublicKey: one.publicKey ?? '',
   }));
   const all = { ...columns, Tag: 'TAG', Builds: 'BUILDS', PublicKey: 'PUBLIC KEY' };
-  const used = (['Tag', 'Builds'] as const).filter((key) => rows.some((one) => one[key] !== ''));
-  const shown = [...Object.keys(columns), ...used];
+  const ifUsed = (key: 'Tag' | 'Builds'): string[] => (rows.some((one) => one[key] !== '') ? [key] : []);
+  // Scripts take the commit and the state from the end of a line.
+  const shown = [
+    'Name',
+    'URL',
+    'Branch',
+    'Triggers',
+    ...ifUsed('Tag'),
+    'Commit',
+    'State',
+    ...ifUsed('Builds'),
+  ];
   await context.out.write(listText(options, { columns: all, shown, rows }));
   for (const { project, problem, statusProblem } of sources)
     for (const text of [problem, statusProblem])
