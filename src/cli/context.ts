@@ -24,6 +24,8 @@ export type CliContext = {
    */
   readonly onInterrupt: (listener: () => void) => () => void;
   readonly stdin: NodeJS.ReadStream;
+  /** Absent: it was not. */
+  readonly isStartedByScript?: () => boolean;
   /** It was called through a link named `docker` or `docker-compose`. */
   readonly isCalledDocker?: boolean;
   /** The word after `flotilla` or `flotilla container`. */

@@ -4,6 +4,7 @@ import { type CliContext, ExitWith } from './context.ts';
 import { type PrintModes, printModes, progressPrinter } from './print/modes.ts';
 import type { ProgressPrinter } from './print/progress.ts';
 import { refuse, warn } from './project-diagnostics.ts';
+import { isTyped } from './is-typed.ts';
 
 export type Following = {
   readonly context: CliContext;
@@ -93,7 +94,7 @@ class DeployPrinter {
 
   async #ask(question: string): Promise<void> {
     const { context, mayAsk = false } = this.#following;
-    if (!mayAsk || !context.stdin.isTTY || !context.err.isTty) return;
+    if (!mayAsk || !isTyped(context) || !context.err.isTty) return;
     const { confirm } = await import('./prompt.ts');
     if (!(await confirm(context, `${question} [y/N] `))) throw new ExitWith(1);
   }

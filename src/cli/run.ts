@@ -6,6 +6,7 @@ import { isCharacterDevice, writeNow } from '../os/output-fd.ts';
 import { plainText } from './print/plain-text.ts';
 import { errorLine, printError } from './print/error.ts';
 import { program } from './program.ts';
+import { isInGroupOfParent } from './is-typed.ts';
 
 /**
  * Runs a command line. Returns the exit code: 0 success, 1 failure, 3 usage error, 4 daemon not reachable,
@@ -79,6 +80,7 @@ function makeContext(out: Output, err: Output): CliContext {
   const context: CliContext = {
     env: process.env,
     cwd: process.cwd(),
+    isStartedByScript: isInGroupOfParent,
     out,
     err,
     daemon: async () => (await import('./daemon-client.ts')).connectOrStart(context, warnOnce),

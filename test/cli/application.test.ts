@@ -164,6 +164,7 @@ describe('a linked checkout', () => {
     ['volume rm db', 'y', {}, true, 1],
     ['volume rm -f db', 'n', {}, true, 1],
     ['volume ls', 'n', {}, true, 1],
+    ['volume rm db', 'n', { more: { CI: 'true' } }, true, 1],
     ['volume rm db', 'n', { dir: 'shop/vendor' }, false, 1],
     ['volume rm db', 'n', { more: { DOCKER_CONTEXT: 'default' } }, false, 1],
   ])(

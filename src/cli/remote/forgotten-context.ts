@@ -1,10 +1,12 @@
 import { type CliContext, ExitWith } from '../context.ts';
+import { isTyped } from '../is-typed.ts';
 import { confirm } from '../prompt.ts';
 import { isMachineGiven } from './contexts.ts';
 
 /** Whether a user at a terminal may have forgotten which machine the command goes to. */
-export function mayBeForgotten({ env, stdin, out, err, isCalledDocker }: CliContext): boolean {
-  return !isMachineGiven(env) && isCalledDocker !== true && out.isTty && err.isTty && stdin.isTTY;
+export function mayBeForgotten(context: CliContext): boolean {
+  const { env, out, err, isCalledDocker } = context;
+  return !isMachineGiven(env) && isCalledDocker !== true && out.isTty && err.isTty && isTyped(context);
 }
 
 /**

@@ -129,16 +129,22 @@ test('a server offers its client package, and a context has its own token', asyn
   expect((await attempt('flotilla --context eve env ls')).stderr).toContain('token');
 });
 
-test('a remote `up` names its machine, files and ports, and only a terminal is asked before `down -v`', async () => {
+test('a remote `up` names its machine, files and ports, and only a person is asked before `down -v`', async () => {
   await user('flotilla context use node1');
   expect((await attempt('cd ../blog; flotilla compose up -d')).stderr).toContain(
     'blog on node1\nFiles: compose.yaml, compose.override.yaml, .env\nPublished ports: 0.0.0.0:8055 -> web:80/tcp\n',
   );
-  const asked = await attempt('cd ../blog; echo n | script -qec "flotilla compose down -v" /dev/null');
+  const asked = await attempt(
+    'cd ../blog; echo n | CI= script -qec "exec flotilla compose down -v" /dev/null',
+  );
   expect([asked.code, asked.stdout]).toEqual([
     1,
     expect.stringContaining('Delete the volumes of blog on node1?'),
   ]);
+  for (const line of ['CI= flotilla volume rm spare; true', 'CI=true exec flotilla volume rm spare']) {
+    await user(`cd ../blog; flotilla volume create spare; echo n | script -qec "${line}" /dev/null`);
+    expect(await user('flotilla volume ls -q'), line).not.toContain('spare');
+  }
   await user('flotilla exec -p blog web touch /up/a /cache/a; flotilla context use default');
 });
 

@@ -18,6 +18,7 @@ import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 import { applicationOf } from '../../application/application.ts';
 import { findLink } from '../../application/links.ts';
 import { listProjects } from '../../../api/projects.ts';
+import { isTyped } from '../../is-typed.ts';
 
 type Source = BackupPlan['source'];
 
@@ -109,7 +110,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(nextSteps(name, plan.source));
 }
 
-/** In a linked checkout, asks before another application's schedule changes. Without a terminal, it only warns. */
+/** In a linked checkout, asks before another application's schedule changes. A script only gets a warning. */
 async function checkApplication(
   context: CliContext,
   name: string,
@@ -118,11 +119,11 @@ async function checkApplication(
   const linked = findLink(context)?.application;
   if (linked == null || source?.kind !== 'application' || source.name === linked) return;
   const message = `the schedule ${name} backs up ${source.name}, but this directory is linked to ${linked}`;
-  if (!context.stdin.isTTY || !context.out.isTty)
+  if (!isTyped(context) || !context.out.isTty)
     await context.err.write(
-      `WARN ${message}. It is changed anyway; if you mean that, add --application ${source.name}\n`,
+      `WARN ${message}. The schedule is changed anyway; if you mean that, add --application ${source.name}\n`,
     );
-  else if (!(await confirm(context, `WARN ${message}. Change it? [y/N] `)))
+  else if (!(await confirm(context, `WARN ${message}. Change the schedule? [y/N] `)))
     throw usage(`the schedule ${name} was not changed`, `to back up ${linked}, choose another name`);
 }
 
