@@ -296,3 +296,34 @@ test("a rollback doesn't claim files that were too large to save", async () => {
     /has not kept its files in \.\/site[^]*Restored +without some/,
   );
 }, 120_000);
+
+test.for(['rw', 'ro'])(
+  'a second application that mounts a path with %s is told how to share it',
+  { timeout: 180_000 },
+  async (mode) => {
+    const fileOf = (name: string, mount: string) => ({
+      [`${name}/compose.yaml`]: JSON.stringify({
+        name: `${name}-${mode}`,
+        services: {
+          a: { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL', volumes: [mount] },
+        },
+      }),
+    });
+    const files = {
+      ...fileOf('renew', '../certs:/c'),
+      ...fileOf('proxy', `../certs:/c:${mode}`),
+      'certs/.gitkeep': '',
+    };
+    const laptop = laptopOf(world, `two-${mode}`, files);
+    const up = (name: string) => laptop.ok(`compose -f ${name}/compose.yaml up -d`);
+    expect(await up('renew')).not.toContain('of its own');
+    const told = await up('proxy');
+    expect(told).toContain(`renew-${mode} also mounts ../certs`);
+    expect(await up('proxy')).not.toContain('of its own');
+    laptop.write(fileOf('proxy', `${/ mount (\S+) instead/.exec(told)[1]}:/c:${mode}`));
+    expect(await up('proxy')).not.toContain('of its own');
+    await world.ok(['exec', `renew-${mode}-a-1`, 'touch', '/c/key']);
+    expect((await world.ok(['exec', `proxy-${mode}-a-1`, 'ls', '/c'])).stdout).toBe('key\n');
+    for (const name of ['proxy', 'renew']) await laptop.ok(`compose -f ${name}/compose.yaml down`);
+  },
+);

@@ -46,6 +46,7 @@ export const allChecks: readonly Check[] = [
   checkNeeds,
   checkImageVolumes,
   checkLeftDir,
+  checkSplitPaths,
   checkContents,
 ];
 
@@ -158,6 +159,16 @@ async function* checkLeftDir({
   const { name: projectName, services } = deployment.project;
   const paths = Object.values(services).flatMap((one) => pathsOf(one));
   yield* takeBackLeftDir(context, { projectName, paths, isDryRun });
+}
+
+/** A deployer's paths have always been apart, and a deployer must not learn of other applications. */
+async function* checkSplitPaths({
+  context,
+  deployment,
+}: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  if (deployment.isRemote !== true || deployment.isConfined === true) return;
+  const { splitPathWarnings } = await import('../../project-files/split-paths.ts');
+  yield* splitPathWarnings(context.queries.view(), deployment);
 }
 
 /** Gives the managers the contents of the files that are too large for the store. */
