@@ -58,3 +58,33 @@ export async function findSentPaths(
   }
   return found;
 }
+
+/** `received`: as `digestOf` writes it. */
+export type SentFileFacts = {
+  readonly received: string | null;
+  readonly present: { readonly digest: string; readonly modifiedMs: number } | null;
+};
+
+/** Says what the node has got for each entry of a writable path, and which file it has there now. */
+export async function describeSentFiles(
+  dataDir: string,
+  {
+    project,
+    path,
+    entries,
+  }: {
+    readonly project: string;
+    readonly path: string;
+    readonly entries: readonly { readonly name: string }[];
+  },
+): Promise<SentFileFacts[]> {
+  const receipts = await Receipts.open(dataDir, project, path);
+  const place = new FilledPath(path);
+  return entries.map(({ name }) => {
+    const found = place.entry(name);
+    return {
+      received: receipts.named.get(name)?.digest ?? null,
+      present: found?.kind === 'file' ? { digest: found.digest(), modifiedMs: found.modifiedMs } : null,
+    };
+  });
+}

@@ -1,4 +1,4 @@
-import { flag, listOf, mapOf, nullable, object, optional, text } from '../base/shape.ts';
+import { flag, listOf, mapOf, nullable, number, object, optional, text } from '../base/shape.ts';
 import { formerLists, sendResult, sentEntry } from '../model/data/sent-files.ts';
 import { bytes, message, operation } from './operation.ts';
 
@@ -98,6 +98,26 @@ export const packSentFilesOnNode = operation({
     'them: those under version control, and those of `names`. null: they are too large',
   body: message(object({ project: text, path: text, names: listOf(text), former: formerLists })),
   response: message(object({ files: nullable(object({ digest: text, archive: text })) })),
+});
+
+export const describeSentFilesOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/sent-file-facts',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary:
+    'For each of these files in a writable path: the digest that the node last got from the project, and the file ' +
+    'that it has now',
+  body: message(object({ project: text, path: text, entries: listOf(sentEntry) })),
+  response: message(
+    listOf(
+      object({
+        received: nullable(text),
+        present: nullable(object({ digest: text, modifiedMs: number })),
+      }),
+    ),
+  ),
 });
 
 export const findSentPathsOnNode = operation({

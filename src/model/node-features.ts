@@ -21,6 +21,14 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  movedReceipts: {
+    since: '0.7',
+    name: 'updating the files of a writable path that version 0.5 has moved',
+    page: 'project-files.md#writable-paths',
+    needs: 'managers',
+    node: 'the former and the present node of the path',
+    until: 'An edited file needs `compose send` once.',
+  },
   trials: {
     since: '0.6',
     name: 'the trial of a new version',

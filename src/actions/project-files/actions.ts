@@ -1,5 +1,6 @@
 import {
   compareProjectFiles,
+  describeSentFilesOnNode,
   digestFilesOnNode,
   digestPathOnNode,
   findMissingFileContents,
@@ -82,6 +83,9 @@ export const projectFileActions: readonly Action[] = [
     ).packSentFiles(`${daemon.rootDir}/agent`, body);
     return { files: packed && { digest: packed.digest, archive: base64FromBytes(packed.archive) } };
   }),
+  action(describeSentFilesOnNode, async ({ daemon }, { body }) =>
+    (await import('../../agent/sent-files.ts')).describeSentFiles(`${daemon.rootDir}/agent`, body),
+  ),
   action(findSentPathsOnNode, async ({ daemon }, { body }) => {
     const { findSentPaths } = await import('../../agent/sent-files.ts');
     return { paths: await findSentPaths(`${daemon.rootDir}/agent`, body) };

@@ -26,6 +26,7 @@ import { joinParts, openArchive } from '../../os/packed-files.ts';
 import type { ManagerContext } from '../context.ts';
 import { whileUp } from '../images/node-images.ts';
 import { supplyContents } from './contents.ts';
+import { compareAfterMoves } from './moved-files.ts';
 
 type Work = Due & { readonly placing: Placing };
 /** `contents`: by digest, those that the archive has itself. */
@@ -73,20 +74,33 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
     return recordPlacing(records, placing, { placedMs: clock.nowMs() });
   const isNew = supports(queries.get('node', nodeId), 'placedFiles');
   const inherited = await formerLists(input, entries);
-  const former =
-    inherited.length > 0 ? inherited : listsOfShell(records.read(), { ...placing, isLocal });
+  const known = inherited.length > 0 ? inherited : listsOfShell(records.read(), { ...placing, isLocal });
   const sending = {
     project,
     path,
     isComplete: isNew || entries.every((one) => one.claim === 'tracked'),
     ...(ownDir && { ownDir }),
-    ...(isNew && { former, writers: input.writers }),
+    ...(isNew && { writers: input.writers }),
   };
-  const send = (sent: readonly SentEntry[], dryRun: boolean): Promise<SendResult> => {
-    const body = { ...sending, entries: isNew ? sent : sent.flatMap(forOlderNode), dryRun };
+  const send = (
+    sent: readonly SentEntry[],
+    former: FormerLists,
+    dryRun: boolean,
+  ): Promise<SendResult> => {
+    const body = {
+      ...sending,
+      ...(isNew && { former }),
+      entries: isNew ? sent : sent.flatMap(forOlderNode),
+      dryRun,
+    };
     return context.node(nodeId).call(receiveProjectFiles, { body }, signal);
   };
-  const due = new Set((await send(entries, true)).written);
+  const { result: planned, former } = await compareAfterMoves(
+    context,
+    { project, path, nodeId, entries, former: known, isLocal, signal },
+    (lists) => send(entries, lists, true),
+  );
+  const due = new Set(planned.written);
   const listed = entries.filter((one) => due.has(one.name) && !contents.has(one.digest));
   await supplyContents(context, { project, nodeId, digests: contentsOf(listed), signal });
   const withContent = (one: SentEntry): SentEntry => {
@@ -95,7 +109,7 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
       ? one
       : { ...one, content: base64FromBytes(gzipSync(content, { level: 1 })) };
   };
-  const result = await send(entries.map(withContent), false);
+  const result = await send(entries.map(withContent), former, false);
   await recordPlacing(records, placing, {
     placedMs: result.writtenMs ?? clock.nowMs(),
     isUnversioned: hasNoVersions(entries),

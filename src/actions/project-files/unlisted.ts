@@ -9,18 +9,25 @@ import type { NodeObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { ManagerContext } from '../context.ts';
 import { unlessRefused } from './in-place.ts';
+import { compareAfterMoves } from './moved-files.ts';
 import { wantedEntries } from './place.ts';
 import { supports } from '../../model/node-version.ts';
-import { isCode, type SendResult, type SentEntry } from '../../model/data/sent-files.ts';
+import {
+  type FormerLists,
+  isCode,
+  type SendResult,
+  type SentEntry,
+} from '../../model/data/sent-files.ts';
 
 /* A revision has no list of a path's files if a shell has mounted them, or a command of version 0.5 has sent them. */
 
 /** Asks the nodes what a deployment is going to change in these paths. A node that doesn't answer is skipped. */
 export async function findChanges(
-  { queries, records, node }: ManagerContext,
+  context: ManagerContext,
   { project: { name: project }, files = {}, nodeId: ownNodeId }: PreparedDeployment,
   { paths, signal }: { readonly paths: readonly string[]; readonly signal: AbortSignal },
 ): Promise<UnlistedChange[]> {
+  const { queries, records, node } = context;
   const changes: UnlistedChange[] = [];
   for (const path of paths) {
     const [fill = [], seed = []] = [fillKey(path), seedKey(path)].map((key) => files[key]?.parts);
@@ -31,17 +38,16 @@ export async function findChanges(
     // Nothing is placed in a shell's own directory.
     if (holder === undefined || (isLocal === true && holder.id === ownNodeId)) continue;
     const former = listsOfShell(records.read(), { projectName: project, path, isLocal });
-    const body = {
-      project,
-      path,
-      entries,
-      isComplete: true,
-      dryRun: true,
-      ...(supports(holder, 'placedFiles') && { former }),
+    const nodeId = holder.id;
+    const compare = (lists: FormerLists): Promise<SendResult> => {
+      const known = supports(holder, 'placedFiles') && { former: lists };
+      const body = { project, path, entries, isComplete: true, dryRun: true, ...known };
+      return node(nodeId).call(receiveProjectFiles, { body }, signal);
     };
-    const result = await unlessRefused(node(holder.id).call(receiveProjectFiles, { body }, signal));
-    if (result !== null && !result.wasEmpty)
-      changes.push({ path, nodeId: holder.id, names: namesToKeep(entries, result), former });
+    const comparing = { project, path, nodeId, entries, former, isLocal, signal };
+    const found = await unlessRefused(compareAfterMoves(context, comparing, compare));
+    if (found !== null && !found.result.wasEmpty)
+      changes.push({ path, nodeId, names: namesToKeep(entries, found.result), former: found.former });
   }
   return changes;
 }

@@ -48,7 +48,7 @@ export const formerLists = listOf(
   object({
     entries: listOf(sentEntry),
     placedMs: integer,
-    /** A shell has mounted these files. Any receipt of the node is newer. */
+    /** A shell has mounted these files, or another node has got them. Any receipt of this node is newer. */
     isOfShell: optional(flag),
   }),
 );

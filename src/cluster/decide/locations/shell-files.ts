@@ -48,7 +48,7 @@ export function listsOfShell(
 }
 
 /** When the data of a path has left the project's node, after which the shell's edits no longer reach it. */
-function leftMsOf(view: View, projectName: string, path: string): number {
+export function leftMsOf(view: View, projectName: string, path: string): number {
   const home = get(view, 'node', get(view, 'project', projectName)?.nodeId ?? '');
   const left = leftPathsOf(home).findLast(
     ({ ownerName, labels }) => ownerName === projectName && isWithin(labels[copyLabels.of] ?? '', path),
