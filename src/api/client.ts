@@ -1,7 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import { type Fields, parseTolerant, type Shape } from '../base/shape.ts';
 import { errorFromEnvelope, isErrorEnvelope } from '../base/error-envelope.ts';
-import { parseJson, readJsonLines } from './json-lines.ts';
+import { parseWireJson, readJsonLines } from './json-lines.ts';
 import {
   type Body,
   type Bytes,
@@ -164,7 +164,7 @@ async function readMessage({ body }: Response<unknown>): Promise<unknown> {
   const decoder = new TextDecoder();
   let text = '';
   for await (const chunk of body) text += decoder.decode(chunk, { stream: true });
-  return parseJson(text);
+  return parseWireJson(text);
 }
 
 function parse<T>({ method, path }: Operation, shape: Shape<T>, value: unknown): T {

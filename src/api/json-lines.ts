@@ -3,10 +3,11 @@ import { limits } from '../base/limits.ts';
 
 /**
  * Parses a stream of JSON values, one per line. Errors: WIRE_BAD_JSON, WIRE_BODY_TOO_LARGE for a line
- * that is too long.
+ * that is too long; those of `checked`, which sees each line before it is parsed.
  */
 export async function* readJsonLines(
   chunks: AsyncIterable<Uint8Array>,
+  checked: (line: string) => string = (line) => line,
 ): AsyncGenerator<unknown, void, undefined> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -21,14 +22,14 @@ export async function* readJsonLines(
       });
     }
     for (const line of lines) {
-      if (rest !== '') yield parseJson(rest);
+      if (rest !== '') yield parseWireJson(checked(rest));
       rest = line;
     }
   }
-  if (rest !== '') yield parseJson(rest);
+  if (rest !== '') yield parseWireJson(checked(rest));
 }
 
-export function parseJson(text: string): unknown {
+export function parseWireJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {

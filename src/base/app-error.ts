@@ -1,6 +1,7 @@
 import type { Diagnostic } from './diagnostic.ts';
 import type { ErrorCode } from './error-codes.ts';
 import type { ErrorFact } from './error-fact.ts';
+import { shorten } from './shorten.ts';
 
 /** Where an error is: in a file (line and column start at 1) or in a named object. */
 export type Place =
@@ -42,6 +43,9 @@ type ErrorJson = {
   isTemporary?: true;
 };
 
+/** A message may quote a value from a request, and is copied to logs and responses. */
+const messageCharsMax = 256 * 1024;
+
 /** An expected failure. Callers match on `code`, never on class or text. */
 export class AppError extends Error {
   readonly code: ErrorCode;
@@ -53,7 +57,10 @@ export class AppError extends Error {
   readonly retryAfterMs: number;
 
   constructor(fields: AppErrorFields) {
-    super(fields.message, fields.cause === undefined ? undefined : { cause: fields.cause });
+    super(
+      shorten(fields.message, messageCharsMax),
+      fields.cause === undefined ? undefined : { cause: fields.cause },
+    );
     this.name = 'AppError';
     this.code = fields.code;
     this.hint = fields.hint;

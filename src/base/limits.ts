@@ -4,6 +4,10 @@ export const limits = {
   objectBytesMax: 1_500_000,
   /** The request body of an API call, except streams. */
   requestBytesMax: 64 * 1024 * 1024,
+  /** One JSON text from a user. Keys, objects and lists take several times the memory and time of other values. */
+  jsonValuesMax: 1_000_000,
+  jsonKeysMax: 600_000,
+  jsonCollectionsMax: 250_000,
   /** A JSON body in Docker's API. */
   dockerRequestBytesMax: 4 * 1024 * 1024,
   /** The URL and headers of a request to Docker's API, which contain logins and the options of builds. */
@@ -67,6 +71,8 @@ export const limits = {
   deployedPartBytesMax: 1_000_000,
   /** The files and directories that one writable path of a project can get from another machine. */
   sentEntriesMax: 20_000,
+  /** The contents of files that one request may ask about. */
+  askedContentsMax: 200_000,
   /** All files of a project that travel outside the store, because they exceed the limits above. */
   listedFilesBytesMax: 1024 * 1024 * 1024,
   /** YAML tokens in one compose file, which determine the time that parsing takes. */

@@ -1,3 +1,5 @@
+import { limitedJson } from './json-limits.ts';
+
 /**
  * Lenient readers for JSON documents that other programs write, such as OCI images and Docker's
  * configuration: a value of another type counts as missing. What has to be complete and correct is parsed
@@ -10,8 +12,13 @@ export function isRecord(value: unknown): value is JsonRecord {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The parsed text; null if it is not JSON. */
-export function parseJson(text: string): unknown {
+/** The parsed text; null if it is not JSON. Errors: BASE_LIMIT, with `subject` as the name of the text. */
+export function parseJson(text: string, subject: string = 'a document'): unknown {
+  return parseTrustedJson(limitedJson(text, subject));
+}
+
+/** The same without limits, for a text that no user has written. */
+export function parseTrustedJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -67,8 +67,6 @@ type Place = { readonly key: string | number; readonly parent: Place | null; rea
 
 const problemsMax = 20;
 const depthMax = 60;
-/** Values in one request, including objects and lists. */
-const valuesMax = 2_000_000;
 
 /**
  * Parses a value from an untrusted sender. Reports up to 20 problems at once; unknown keys are errors.
@@ -107,7 +105,7 @@ function parseUntrusted<T>(
   root: string,
   findProblems: () => readonly Problem[],
 ): Parse<T> {
-  const hostile = hostilePlace(value, root);
+  const hostile = hostilePlace(value, { key: root, parent: null }, 0);
   const problems = hostile === null ? findProblems() : [hostile];
   // NOTE: the shape found no difference from T; the copy has the same keys and values.
   return problems.length === 0
@@ -126,7 +124,7 @@ export function parseTolerant<T>(shape: Shape<T>, value: unknown, root: string):
 
 /**
  * Like `parseTolerant`, for the text of a file that this program wrote. Invalid or truncated JSON is also
- * reported as a problem.
+ * reported as a problem. Text from a user has to pass `limitedJson` first.
  */
 export function parseJsonText<T>(
   shape: Shape<T>,
@@ -161,9 +159,9 @@ function problemsOf(
 /** In: a value of bounded depth. */
 function withoutPrototypes(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutPrototypes);
-  if (typeof value !== 'object' || value === null) return value;
+  if (!isRecord(value)) return value;
   const made: Record<string, unknown> = Object.create(null);
-  for (const [key, inner] of Object.entries(value)) made[key] = withoutPrototypes(inner);
+  for (const key of Object.keys(value)) made[key] = withoutPrototypes(value[key]);
   return made;
 }
 
@@ -171,28 +169,20 @@ type Path = { readonly key: string | number; readonly parent: Path | null };
 
 /**
  * Finds what must not appear at any depth, not even in the user's own keys: extreme nesting, the key
- * `__proto__`, and NUL characters, which end strings in the kernel. Not recursive, because the nesting may be
- * a million levels deep.
+ * `__proto__`, and NUL characters, which end strings in the kernel.
  */
-function hostilePlace(value: unknown, root: string): Problem | null {
-  const waiting: { readonly value: unknown; readonly path: Path; readonly depth: number }[] = [
-    { value, path: { key: root, parent: null }, depth: 0 },
-  ];
-  let count = 0;
-  for (let at = waiting.pop(); at !== undefined; at = waiting.pop()) {
-    count += 1;
-    if (count > valuesMax) return { path: root, message: `contains more than ${valuesMax} values` };
-    if (typeof at.value === 'string' && at.value.includes('\0'))
-      return { path: pathText(at.path), message: 'contains a NUL character' };
-    if (typeof at.value !== 'object' || at.value === null) continue;
-    if (at.depth >= depthMax)
-      return { path: pathText(at.path), message: `is nested deeper than ${depthMax} levels` };
-    for (const [key, inner] of Object.entries(at.value)) {
-      const path: Path = { key: Array.isArray(at.value) ? Number(key) : key, parent: at.path };
-      if (key === '__proto__' || key.includes('\0'))
-        return { path: pathText(path), message: "can't be a key" };
-      waiting.push({ value: inner, path, depth: at.depth + 1 });
-    }
+function hostilePlace(value: unknown, path: Path, depth: number): Problem | null {
+  if (typeof value === 'string' && value.includes('\0'))
+    return { path: pathText(path), message: 'contains a NUL character' };
+  if (typeof value !== 'object' || value === null) return null;
+  if (depth >= depthMax)
+    return { path: pathText(path), message: `is nested deeper than ${depthMax} levels` };
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const inner: Path = { key, parent: path };
+    if (typeof key === 'string' && (key === '__proto__' || key.includes('\0')))
+      return { path: pathText(inner), message: "can't be a key" };
+    const problem = hostilePlace(Reflect.get(value, key), inner, depth + 1);
+    if (problem !== null) return problem;
   }
   return null;
 }

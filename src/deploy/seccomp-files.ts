@@ -18,7 +18,10 @@ export function withSeccompFiles(
     if (given === undefined) return option;
     const path = given.startsWith('/') ? given : `${workingDir}/${given}`;
     const found = readData(path);
-    const profile = found.kind === 'file' ? parseJson(decodeSaved(found.content)) : null;
+    const profile =
+      found.kind === 'file'
+        ? parseJson(decodeSaved(found.content), `the seccomp profile ${given}`)
+        : null;
     if (isRecord(profile)) return `seccomp=${JSON.stringify(profile)}`;
     const reason = found.kind === 'file' ? 'is not a JSON object' : whyUnread(found).reason;
     problems.push({

@@ -1,5 +1,6 @@
 import { badRequest } from './errors.ts';
 import { Filters } from './filters.ts';
+import { limitedJson } from '../base/json-limits.ts';
 
 /** The parameters of a request. An empty one counts as missing, and unknown ones are ignored, as Docker does. */
 export class Query {
@@ -41,8 +42,9 @@ export class Query {
   /** A parameter that contains JSON. Errors: DOCKER_BAD_REQUEST. */
   json(name: string): unknown {
     try {
-      return JSON.parse(this.text(name) ?? 'null');
-    } catch {
+      return JSON.parse(limitedJson(this.text(name) ?? 'null', `the parameter ${name}`));
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
       throw badRequest(`the parameter ${name} is not valid JSON`);
     }
   }

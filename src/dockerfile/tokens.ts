@@ -2,6 +2,7 @@ import type { Token } from './ast.ts';
 import { spanAt, trimmedPart } from './lines.ts';
 import type { LogicalLine } from './lines.ts';
 import { isSpace } from '../base/space.ts';
+import { parseJson } from '../base/record.ts';
 
 /** A part of a logical line, with its position in that line. */
 export type Part = { readonly text: string; readonly offset: number };
@@ -109,12 +110,7 @@ export function quotedWords(line: LogicalLine, rest: Part, escape: string): read
  */
 export function jsonWords(text: string): readonly string[] | 'none' | 'mixed' {
   if (!text.startsWith('[')) return 'none';
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return 'none';
-  }
+  const value = parseJson(text, 'an instruction of the Dockerfile');
   if (!Array.isArray(value)) return 'none';
   const words = value.filter((one): one is string => typeof one === 'string');
   return words.length === value.length ? words : 'mixed';

@@ -203,7 +203,7 @@ function ungeneratedClient(
 }
 
 export function scriptsOf(folder: Folder): Readonly<Record<string, string>> {
-  const manifest = parseJson(folder.text('package.json') ?? '');
+  const manifest = parseJson(folder.text('package.json') ?? '', 'package.json');
   return isRecord(manifest) ? textMapIn(manifest, 'scripts') : {};
 }
 

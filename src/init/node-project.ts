@@ -47,7 +47,7 @@ export function nodeProjectOf(folder: Folder, options: RecipeOptions): NodeProje
 }
 
 function manifestOf(folder: Folder): JsonRecord {
-  const manifest = parseJson(folder.text('package.json') ?? '{}');
+  const manifest = parseJson(folder.text('package.json') ?? '{}', 'package.json');
   if (isRecord(manifest)) return manifest;
   throw unknownProject('package.json is not valid JSON', 'npm pkg get name shows the mistake');
 }

@@ -10,7 +10,7 @@ import { isLimited, type Principal } from '../model/access/user.ts';
 import { type Backpressure, pipeChunks, writeChunk } from '../os/backpressure.ts';
 import { encodeJson, frameReader, frameTypes, writeFrame } from '../wire/frames.ts';
 import type { HttpTransport, SwitchedConnection } from '../wire/http-client.ts';
-import { atMost, readJsonBody } from '../wire/request-body.ts';
+import { atMost, readTrustedJson } from '../wire/request-body.ts';
 import { outdated } from './peer-version.ts';
 
 /** Has a node run a call. Resolves when it has accepted it, with a result like that of an action. */
@@ -48,12 +48,12 @@ export function sendOver(transport: HttpTransport, { name, hasToken = false, onN
     const body = operation.isBrief
       ? atMost(response.body, limits.untrustedRequestBytesMax)
       : response.body;
-    if (response.status >= 400) throw errorFromEnvelope(await readJsonBody(body));
+    if (response.status >= 400) throw errorFromEnvelope(await readTrustedJson(body));
     if (response.warning !== null) warn(response.warning);
     const declared = operation.response;
     switch (declared.kind) {
       case 'message': {
-        const parsed = parseTolerant(declared.shape, await readJsonBody(body), 'response');
+        const parsed = parseTolerant(declared.shape, await readTrustedJson(body), 'response');
         if (parsed.kind === 'refused') throw outdated(name, problemsText(parsed.problems));
         return parsed.value;
       }

@@ -10,6 +10,8 @@ import { entriesOfTar } from './tar-entries.ts';
 import { encodeTarHeader, tarBlockBytes, tarEnd, type TarEntry, tarPadding } from './tar-header.ts';
 import { unpackInto } from './unpack-into.ts';
 import { type ProjectEntry, sha256Of } from './paths/project-entries.ts';
+import { limits } from '../base/limits.ts';
+import { AppError } from '../base/app-error.ts';
 
 /** A file or directory as a compressed archive. */
 export type PackedFiles = {
@@ -97,19 +99,23 @@ export function joinParts(parts: readonly string[]): Buffer {
 
 export type OpenedEntry = ProjectEntry & { readonly content: Uint8Array };
 
-/** Reads an archive in memory: the text of its list, or else its entries, parents first. Errors: those of zlib. */
+/** Reads an archive in memory: the text of its list, or else its entries, parents first. Errors: BASE_LIMIT, zlib's. */
 export async function openArchive(
   archive: Uint8Array,
   bytesMax: number,
 ): Promise<string | OpenedEntry[]> {
   const tar = await promisify(gunzip)(archive, { maxOutputLength: bytesMax });
   const entries = new Map<string, OpenedEntry>();
+  // The parents that an archive leaves out count as if it had their headers.
+  const entriesMax = Math.ceil(bytesMax / tarBlockBytes);
   for (const { path, isFolder, linkTarget, offset, sizeBytes, mode, uid, gid } of entriesOfTar(tar)) {
     const content = tar.subarray(offset, offset + sizeBytes);
     if (path.toString() === listName) return content.toString();
     const name = path.toString().slice(entryName.length + 1);
+    if (name.length > limits.layerPathBytesMax)
+      throw beyondLimit(`a path of more than ${limits.layerPathBytesMax} characters`);
     // The editor adds files to an archive without their parents.
-    for (const parent of withParents(name).filter((one) => one !== name && !entries.has(one)))
+    for (const parent of missingParents(name, entries))
       entries.set(parent, {
         name: parent,
         kind: 'dir',
@@ -122,8 +128,23 @@ export async function openArchive(
     const kind = isFolder ? 'dir' : linkTarget === null ? 'file' : 'link';
     const digest = kind === 'file' ? sha256Of(content) : (linkTarget?.toString() ?? '');
     entries.set(name, { name, kind, digest, mode, uid, gid, content });
+    if (entries.size > entriesMax) throw beyondLimit(`more than ${entriesMax} files and directories`);
   }
   return [...entries.values()];
+}
+
+/** The parents of a name that are not known yet, from the top. */
+function missingParents(name: string, known: ReadonlyMap<string, unknown>): string[] {
+  const missing: string[] = [];
+  for (let parent = name; parent !== ''; missing.push(parent)) {
+    parent = parent.slice(0, Math.max(0, parent.lastIndexOf('/')));
+    if (known.has(parent)) break;
+  }
+  return missing.reverse();
+}
+
+function beyondLimit(what: string): AppError {
+  return new AppError({ code: 'BASE_LIMIT', message: `an archive of the project's files has ${what}` });
 }
 
 /** Stops as soon as the result is too large. */
@@ -149,7 +170,13 @@ export function packTexts(
   const parents = (name: string): string[] => withParents(name).slice(0, -1);
   // NOTE: `tar` makes the parents that an archive lacks, and a later entry replaces an earlier one.
   const dirs = base !== undefined || texts.has('') ? [] : [...new Set(['', ...names.flatMap(parents)])];
-  const former = base === undefined ? new Uint8Array() : gunzipSync(base).subarray(0, -tarEnd.length);
+  const former =
+    base === undefined
+      ? new Uint8Array()
+      : gunzipSync(base, { maxOutputLength: limits.deployedFilesUnpackedMax }).subarray(
+          0,
+          -tarEnd.length,
+        );
   // An edited file keeps its mode and its owner.
   const kept = new Map(
     entriesOfTar(former).flatMap(({ path, isFolder, linkTarget, mode, uid, gid }) =>

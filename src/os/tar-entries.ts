@@ -62,6 +62,8 @@ function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array)
     const type = block.toString('latin1', 156, 157);
     const sizeBytes = Number.parseInt(block.toString('latin1', 124, 135), 8);
     if (type === paxRecords) {
+      // NOTE: without a size, this would never end.
+      if (!(sizeBytes > 0)) throw new Error('an extended header of the archive has no size');
       recordsBytes = sizeBytes;
       wantedBytes = padded(sizeBytes);
       return;

@@ -19,7 +19,7 @@ export type Given<T> = T extends Uint8Array | string | number | boolean | null
 export type Codec<T> = {
   readonly type: protobuf.Type;
   encode(value: Given<T>): Uint8Array;
-  /** Missing fields get their defaults. Throws if the bytes are malformed. */
+  /** Missing fields get their defaults. Throws if the bytes are malformed, or have too many fields. */
   decode(bytes: Uint8Array): T;
 };
 
@@ -48,6 +48,24 @@ export function map<T>({ id, type }: Field<T>): Field<Readonly<Record<string, No
   return { id, type, kind: 'map' };
 }
 
+/** Two bytes can become an object, so the size of a message doesn't bound its memory. */
+const fieldsMax = 250_000;
+
+/** A reader that counts the fields of a message and of those inside it. */
+function limitedReader(data: Uint8Array): protobuf.Reader {
+  const reader = protobuf.Reader.create(data);
+  if (data.length <= fieldsMax) return reader;
+  const readTag = reader.tag.bind(reader);
+  let count = 0;
+  reader.tag = () => {
+    count += 1;
+    if (count > fieldsMax)
+      throw new Error(`it has more than ${fieldsMax} fields, the limit for a message`);
+    return readTag();
+  };
+  return reader;
+}
+
 const root = new protobuf.Root();
 
 type Values<F> = { readonly [Name in keyof F]: F[Name] extends Field<infer T> ? T : never };
@@ -67,6 +85,7 @@ export function message<F extends Record<string, Field<unknown>>>(fields: F): Co
   return {
     type,
     encode: (value) => type.encode(value as object).finish(),
-    decode: (data) => type.toObject(type.decode(data), { longs: Number, defaults: true }) as Values<F>,
+    decode: (data) =>
+      type.toObject(type.decode(limitedReader(data)), { longs: Number, defaults: true }) as Values<F>,
   };
 }

@@ -1,5 +1,4 @@
 import { type Duplex, duplexPair, Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 import { execInContainer } from '../api/containers.ts';
 import type { Operation } from '../api/operation.ts';
 import { downProject, projectLogs, restartProject, startProject, stopProject } from '../api/projects.ts';
@@ -8,7 +7,6 @@ import { limits } from '../base/limits.ts';
 import { isRecord, type JsonRecord, parseJson } from '../base/record.ts';
 import { decodeWindow, frameReader, frameTypes } from '../wire/frames.ts';
 import type { Route } from '../wire/http-server.ts';
-import { atMost } from '../wire/request-body.ts';
 
 type Handle = Route['handle'];
 type Adapter = (handle: Handle) => Handle;
@@ -33,16 +31,32 @@ const adapters: readonly (readonly [Operation, Adapter])[] = [
   [projectLogs, withNoticesAsLines],
 ];
 
-/** Removes keys from the body. A body without any of them is passed on byte for byte. */
+/** Its command sends lists of services, which are shorter. No text of this size exceeds a limit on values. */
+const adaptedBytesMax = limits.clusterRequestValuesMax;
+
+/** Removes keys from the body. A large body, and one without any of them, is passed on byte for byte. */
 function without(keys: readonly string[], prepare = (body: JsonRecord): JsonRecord => body): Adapter {
-  return (handle) => async (request) => {
-    const content = await buffer(atMost(request.body, limits.requestBytesMax));
+  const adapt = (content: Buffer): Buffer => {
     const body = parseJson(content.toString());
-    if (!isRecord(body) || !keys.some((key) => key in body))
-      return handle({ ...request, body: Readable.from([content]) });
+    if (!isRecord(body) || !keys.some((key) => key in body)) return content;
     const kept = Object.entries(prepare(body)).filter(([key]) => !keys.includes(key));
-    return handle({ ...request, body: chunksOf(JSON.stringify(Object.fromEntries(kept))) });
+    return Buffer.from(JSON.stringify(Object.fromEntries(kept)));
   };
+  return (handle) => (request) => handle({ ...request, body: adaptedIfSmall(request.body, adapt) });
+}
+
+async function* adaptedIfSmall(
+  chunks: AsyncIterable<Uint8Array>,
+  adapt: (content: Buffer) => Buffer,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const held: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of chunks) {
+    held.push(chunk);
+    sizeBytes += chunk.length;
+    if (sizeBytes > adaptedBytesMax) yield* held.splice(0);
+  }
+  if (held.length > 0) yield adapt(Buffer.concat(held));
 }
 
 const chunksOf = (text: string): AsyncIterable<Uint8Array> => Readable.from([Buffer.from(text)]);

@@ -19,8 +19,9 @@ import { type User, userShape } from '../model/access/user.ts';
 import { identityOf } from '../trust/certificate.ts';
 import type { ApiReply } from '../wire/http-reply.ts';
 import type { ApiRequest, RemoteEnd, Route } from '../wire/http-server.ts';
-import { readJsonBody } from '../wire/request-body.ts';
-import { limitMessage } from './limit-requests.ts';
+import { readJsonBody, type BodyLimit } from '../wire/request-body.ts';
+import { clusterLimit } from './limit-requests.ts';
+import { limitedJson } from '../base/json-limits.ts';
 
 export type VisitorOf = (request: IncomingMessage) => Pick<Caller, 'user' | 'address'>;
 
@@ -96,14 +97,22 @@ async function readInput(
   request: ApiRequest,
   { isLimited, via }: Listener,
 ): Promise<GivenInput> {
-  const chunks =
-    body.kind === 'message' && isLimited?.() === true ? limitMessage(request.body) : request.body;
-  return { parameters: parameterValues(parameters, request, via), body: await readBody(body, chunks) };
+  const lowerLimit = body.kind === 'message' && isLimited?.() === true ? clusterLimit : undefined;
+  return {
+    parameters: parameterValues(parameters, request, via),
+    body: await readBody(body, request.body, lowerLimit),
+  };
 }
 
-async function readBody({ kind }: Body, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
-  if (kind === 'message') return readJsonBody(chunks);
-  return kind === 'events' ? readJsonLines(chunks) : chunks;
+async function readBody(
+  { kind }: Body,
+  chunks: AsyncIterable<Uint8Array>,
+  lowerLimit?: BodyLimit,
+): Promise<unknown> {
+  if (kind === 'message') return readJsonBody(chunks, lowerLimit);
+  return kind === 'events'
+    ? readJsonLines(chunks, (line) => limitedJson(line, 'a line of the request'))
+    : chunks;
 }
 
 /** NOTE: the result of an action has the kind of its response. */

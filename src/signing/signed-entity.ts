@@ -6,6 +6,7 @@ import { integer, listOf, mapOf, object, parseJsonText, type Shape, text } from 
 import { cosign, type Signature } from '../model/supply-chain/signature.ts';
 import { hashesOf } from './keys.ts';
 import { statementType } from './sign.ts';
+import { limitedJson } from '../base/json-limits.ts';
 
 const legacyPayload = object({
   critical: object({ type: text, image: object({ 'docker-manifest-digest': text }) }),
@@ -27,7 +28,7 @@ export function signedEntityOf(signature: Signature, digest: string): SignedEnti
 }
 
 function ofBundle(json: string, digest: string): SignedEntity {
-  const bundle = bundleFromJSON(JSON.parse(json));
+  const bundle = bundleFromJSON(JSON.parse(limitedJson(json, 'the signature')));
   const envelope = bundle.content.$case === 'dsseEnvelope' ? bundle.content.dsseEnvelope : null;
   if (envelope?.payloadType !== statementType) throw new Error('it is not a signature of an image');
   const { predicateType, subject } = read(statement, envelope.payload.toString('utf8'));
@@ -93,7 +94,7 @@ function logEntryOf(json: string): object {
 }
 
 function read<T>(shape: Shape<T>, json: string): T {
-  const found = parseJsonText(shape, json, 'signature');
+  const found = parseJsonText(shape, limitedJson(json, 'the signature'), 'signature');
   if (found.kind !== 'parsed') throw new Error("it can't be read");
   return found.value;
 }

@@ -6,6 +6,7 @@ import { counted } from '../base/units.ts';
 import type { Signature, Signer } from '../model/supply-chain/signature.ts';
 import { hashesOf, readPublicKey } from './keys.ts';
 import { signedEntityOf } from './signed-entity.ts';
+import { limitedJson } from '../base/json-limits.ts';
 
 export type Verified = {
   readonly signer: Signer;
@@ -108,7 +109,9 @@ function trustMaterialOf(json: string | undefined): TrustMaterial {
   const shipped = seeds['https://tuf-repo-cdn.sigstore.dev'].targets['trusted_root.json'];
   try {
     const root = TrustedRoot.fromJSON(
-      JSON.parse(json ?? Buffer.from(shipped, 'base64').toString('utf8')),
+      JSON.parse(
+        limitedJson(json ?? Buffer.from(shipped, 'base64').toString('utf8'), 'the trusted root'),
+      ),
     );
     if (root.certificateAuthorities.length === 0) throw new Error('no certificate authority');
     return toTrustMaterial(root);

@@ -21,6 +21,9 @@ const tiny = 'too small to take long';
 const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   objectBytesMax: { at: 'variables', above: 'largerObject' },
   requestBytesMax: { at: 'secrets', above: 'largerRequest' },
+  jsonValuesMax: { at: 'dependencies', above: 'moreValues' },
+  jsonKeysMax: { at: 'dependencies', above: 'moreValues' },
+  jsonCollectionsMax: { at: 'dependencies', above: 'moreValues' },
   dockerRequestBytesMax: tiny,
   dockerHeaderBytesMax: tiny,
   preparedExecsMax: buffer,
@@ -51,6 +54,7 @@ const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   dataFileBytesMax: { at: 'secrets', above: 'largerSecret' },
   projectFilesBytesMax: command,
   sentEntriesMax: command,
+  askedContentsMax: images,
   listedFilesBytesMax: images,
   deployedFilesBytesMax: { at: 'files', above: null },
   deployedFilesUnpackedMax: { at: 'files', above: null },

@@ -1,10 +1,11 @@
 import type { Duplex } from 'node:stream';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { object, parseStrict, integerFrom } from '../../base/shape.ts';
 import type { ExecSession } from '../../engine/engine.ts';
 import { writeChunk } from '../../os/backpressure.ts';
 import { encodeJson, encodeWindow, frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
+import { limitedJson } from '../../base/json-limits.ts';
 
 /**
  * Connects a client with a command in a container until the command exits. The last frame has its exit code,
@@ -67,11 +68,11 @@ const terminalSize = object({ columns: integerFrom(0, 65_535), rows: integerFrom
 
 function resize(session: ExecSession, text: string): void {
   try {
-    const size = parseStrict(terminalSize, JSON.parse(text), 'size');
+    const size = parseStrict(terminalSize, JSON.parse(limitedJson(text, 'the size')), 'size');
     if (size.kind === 'parsed') session.resize(size.value.columns, size.value.rows);
   } catch (error) {
     // Ignore a window size that can't be parsed.
-    if (!(error instanceof SyntaxError)) throw error;
+    if (!(error instanceof SyntaxError || isAppError(error, 'BASE_LIMIT'))) throw error;
   }
 }
 

@@ -3,6 +3,7 @@ import type { GitSettings } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord } from '../../base/record.ts';
 import { isFollowedTag } from '../../model/git-tags.ts';
+import { limitedJson } from '../../base/json-limits.ts';
 
 export type Webhook = {
   /** By their names in lower case. */
@@ -104,7 +105,9 @@ function bitbucketChange(change: unknown): Record<'ref' | 'commit', unknown> {
 /** The JSON of a webhook, which may be the field of a form. */
 function payloadOf(body: Buffer): Buffer {
   if (body.subarray(0, 8).toString() !== 'payload=') return body;
-  return Buffer.from(new URLSearchParams(body.toString('utf8')).get('payload') ?? '');
+  // Anybody can send this, so the other fields are not parsed.
+  const [field] = body.toString('utf8').split('&', 1);
+  return Buffer.from(new URLSearchParams(field).get('payload') ?? '');
 }
 
 export function wrongSignature(): AppError {
@@ -125,8 +128,9 @@ function digestOf(content: string | Buffer): string {
 
 function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return JSON.parse(limitedJson(text, 'the webhook'));
   } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
     throw new AppError({
       code: 'DAEMON_BAD_REQUEST',
       message: 'the body of the webhook is not JSON',

@@ -39,6 +39,12 @@ export const projectFileActions: readonly Action[] = [
     }),
   ),
   managerAction(findMissingFileContents, async (context, { project, body: { digests } }) => {
+    if (digests.length > limits.askedContentsMax)
+      throw new AppError({
+        code: 'BASE_LIMIT',
+        message: `the request has more than ${limits.askedContentsMax} digests, the limit for one call`,
+        hint: 'ask in several calls',
+      });
     const missing = (await contentsOf(context, project)).missing(digests);
     (await import('./contents.ts')).reserveContents(context, project, digests);
     return { digests: missing };

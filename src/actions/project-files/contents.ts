@@ -42,17 +42,35 @@ export function contentsHere({ daemon }: Pick<Context, 'daemon'>, project: strin
 export function reserveContents(context: Context, project: string, digests: readonly string[]): void {
   const byProject = reservations.get(context.daemon) ?? new Map<string, Map<string, number>>();
   const times = byProject.get(project) ?? new Map<string, number>();
-  for (const digest of digests) times.set(digest, context.clock.monotonicMs());
+  const nowMs = context.clock.monotonicMs();
+  for (const digest of digests) {
+    times.delete(digest);
+    times.set(digest, nowMs);
+  }
+  // Repeated requests must not fill the memory, so the oldest reservations give way.
+  const surplus = times.size - Math.max(digests.length, 2 * limits.askedContentsMax);
+  for (const digest of times.keys().take(Math.max(0, surplus))) times.delete(digest);
   reservations.set(context.daemon, byProject.set(project, times));
 }
 
-/** For each list among these archives: the digest of each of its files. Errors: DAEMON_BAD_REQUEST. */
-async function listsIn(archives: Iterable<readonly string[]>): Promise<string[][]> {
+/** For each list among these archives: the digest of each of its files. Errors: DAEMON_BAD_REQUEST, BASE_LIMIT. */
+async function listsIn(
+  archives: Iterable<readonly string[]>,
+  charsMax: number = Infinity,
+): Promise<string[][]> {
   const lists: string[][] = [];
+  let chars = 0;
   for (const parts of archives) {
     const text =
       hasList(parts[0] ?? '') && (await openArchive(joinParts(parts), limits.deployedFilesUnpackedMax));
     if (typeof text !== 'string') continue;
+    chars += text.length;
+    if (chars > charsMax)
+      throw new AppError({
+        code: 'BASE_LIMIT',
+        message: `the lists of the project's files exceed ${bytesSize(charsMax)} together`,
+        hint: 'mount fewer files, or copy them into an image',
+      });
     // In a seed, the files that another archive has lack their digests.
     lists.push(
       parseFileList(text).entries.flatMap((one) => (one.digest === '' ? [] : contentsOf([one]))),
@@ -115,7 +133,10 @@ export async function* shareContents(
   deployment: Deployment,
   signal: AbortSignal,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  const lists = await listsIn(Object.values(deployment.files ?? {}).map((one) => one.parts));
+  const lists = await listsIn(
+    Object.values(deployment.files ?? {}).map((one) => one.parts),
+    2 * limits.deployedFilesUnpackedMax,
+  );
   const wanted = { project: deployment.project.name, digests: [...new Set(lists.flat())], signal };
   if (wanted.digests.length === 0) return;
   reserveContents(context, wanted.project, wanted.digests);

@@ -4,7 +4,7 @@ import { randomHexId } from '../../base/ids.ts';
 import { ensureDir } from '../../os/files.ts';
 import { type Jail, makeJail } from '../../os/isolation/jail.ts';
 import { startWorker, outOfHeap } from '../../os/node-child.ts';
-import { withOomScoreAdj } from '../../os/oom-score.ts';
+import { withOomScoreAdj, oomScoreAdj } from '../../os/oom-score.ts';
 import type { NodeParts } from '../context.ts';
 import { EventQueue } from '../event-queue.ts';
 import type { JobAccess, JobOrder, JobReport, SourceJob } from '../../model/source-jobs.ts';
@@ -35,7 +35,10 @@ export function startSourceProcess<Job extends SourceJob>(
   const queue = new EventQueue<JobEvent<Job>>(1);
   // On a small machine, Node.js has chosen a lower limit.
   const heapBytesMax = Math.min(limits.loaderHeapBytesMax, getHeapStatistics().heap_size_limit);
-  const child = withOomScoreAdj(0, () => startWorker('source', { heapBytesMax }));
+  // The kernel has to kill it before the daemon, even if the daemon could not lower its own score.
+  const child = withOomScoreAdj(oomScoreAdj() < 0 ? 0 : 1000, () =>
+    startWorker('source', { heapBytesMax }),
+  );
   const send: (order: JobOrder) => void = child.send;
   let hasAnswered = true;
   let cancelTimer: (() => void) | undefined;

@@ -3,7 +3,7 @@ import {
   isRecord,
   type JsonRecord,
   listIn,
-  parseJson,
+  parseTrustedJson,
   recordIn,
   textIn,
   textsIn,
@@ -12,7 +12,7 @@ import { type Finding, rankOf, severities } from '../../model/supply-chain/vulne
 
 /** Reads the output of `grype -o json`, the most severe first. null if it is something else. */
 export function findingsOf(json: string): Finding[] | null {
-  const output = parseJson(json);
+  const output = parseTrustedJson(json);
   const matches = isRecord(output) ? listIn(output, 'matches') : null;
   if (matches === null || !matches.every(isRecord)) return null;
   const keyOf = (one: Finding): string => `${one.package} ${one.version} ${one.id} ${one.path}`;

@@ -186,15 +186,15 @@ export async function uploadContents(
   contents: ReadonlyMap<string, string>,
   { client, signal }: Access,
 ): Promise<void> {
-  if (contents.size === 0) return;
-  const { digests } = await client.call(
-    findMissingFileContents,
-    { project, body: { digests: [...contents.keys()] } },
-    signal,
-  );
-  if (digests.length === 0) return;
+  const unasked = [...contents.keys()];
+  const missing = new Set<string>();
+  while (unasked.length > 0) {
+    const asked = { digests: unasked.splice(0, limits.askedContentsMax) };
+    const { digests } = await client.call(findMissingFileContents, { project, body: asked }, signal);
+    for (const digest of digests) missing.add(digest);
+  }
+  if (missing.size === 0) return;
   const { streamContents } = await import('../../os/paths/file-contents.ts');
-  const missing = new Set(digests);
   const body = streamContents([...contents].filter(([digest]) => missing.has(digest)));
   await client.call(uploadFileContents, { project, body }, signal);
 }

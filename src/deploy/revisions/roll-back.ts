@@ -16,6 +16,7 @@ import { ProjectError } from '../project-error.ts';
 import { fromRevision } from './from-revision.ts';
 import { valuesOfRevision } from './revision-values.ts';
 import type { RollbackJob } from '../../model/source-jobs.ts';
+import { limitedJson } from '../../base/json-limits.ts';
 
 /** The variables that `formerValues` doesn't name, because they only describe how a revision was deployed. */
 const unnamed: readonly string[] = ['HOME', 'PWD', 'FLOTILLA_COMMIT', 'COMPOSE_DISABLE_ENV_FILE'];
@@ -161,7 +162,10 @@ async function* builtInValues({ services }: Project, { source, number }: StoredR
     const text = source?.builds[name];
     if (build === undefined || text === undefined) continue;
     // NOTE: `buildsOf` has written it.
-    const [former, present] = [(JSON.parse(text) as Build).args ?? {}, build.args ?? {}];
+    const [former, present] = [
+      (JSON.parse(limitedJson(text, 'the build of a revision')) as Build).args ?? {},
+      build.args ?? {},
+    ];
     const changed = Object.keys({ ...former, ...present }).filter((key) => former[key] !== present[key]);
     if (changed.length > 0)
       yield {

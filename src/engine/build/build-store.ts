@@ -10,7 +10,7 @@ import {
   renamePathSync,
   replaceFileSync,
 } from '../../os/sync-files.ts';
-import { isRecord, numberIn, parseJson, textIn } from '../../base/record.ts';
+import { isRecord, numberIn, parseTrustedJson, textIn } from '../../base/record.ts';
 
 /**
  * The files written by one step, in a directory. Once an image uses it, it becomes a layer of the image
@@ -276,7 +276,7 @@ function parseRecord(
   text: string | null,
   { layers, bootId }: { readonly layers: Map<string, BuiltLayer>; readonly bootId: string },
 ): StepRecord | null {
-  const value = parseJson(text ?? '');
+  const value = parseTrustedJson(text ?? '');
   if (
     !isRecord(value) ||
     value['version'] !== formatVersion ||

@@ -67,7 +67,7 @@ export function cacheDocument(steps: readonly StepRecord[]): object {
  * belong to the image are left out. `usedMs`: the time of their last use.
  */
 export function readCacheSteps(document: Uint8Array, usedMs: number): readonly StepRecord[] {
-  const value = parseJson(Buffer.from(document).toString('utf8'));
+  const value = parseJson(Buffer.from(document).toString('utf8'), 'the cache image');
   const cache = isRecord(value) ? recordIn(value, field) : null;
   if (!isRecord(value) || cache === null || cache['version'] !== formatVersion) return [];
   const diffIds = new Set(listIn(recordIn(value, 'rootfs') ?? {}, 'diff_ids') ?? []);

@@ -27,7 +27,7 @@ export type ImageDocument = {
  * Source: OCI image-spec config.md; `Healthcheck` is Docker's, with times in nanoseconds.
  */
 export function parseImageDocument(body: Uint8Array, name: string): ImageDocument {
-  const value = parseJson(Buffer.from(body).toString('utf8'));
+  const value = parseJson(Buffer.from(body).toString('utf8'), "the image's configuration");
   if (!isRecord(value)) throw invalid(name, 'its configuration is not a JSON object');
   const rootfs = recordIn(value, 'rootfs');
   const diffIds = rootfs === null ? [] : textsIn(rootfs, 'diff_ids');

@@ -6,7 +6,7 @@ import {
   listIn,
   numberIn,
   recordIn,
-  parseJson,
+  parseTrustedJson,
   textIn,
   textMapIn,
   textsIn,
@@ -81,7 +81,7 @@ function indexText(state: ImageIndexState, times: Times): string {
 
 function parseIndex(text: string | null, path: string): { state: ImageIndexState; times: Times } {
   if (text === null) return { state: { images: new Map(), references: new Map() }, times: new Map() };
-  const value = parseJson(text);
+  const value = parseTrustedJson(text);
   if (!isRecord(value) || value['version'] !== formatVersion) {
     throw new AppError({
       code: 'ENGINE_IMAGE_INVALID',

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isRecord, numberIn, parseJson, textIn, textOrNull } from '../../base/record.ts';
+import { isRecord, numberIn, parseTrustedJson, textIn, textOrNull } from '../../base/record.ts';
 import { readTextIfThere, writeFileDurable } from '../../os/files.ts';
 import type { ImageLayout } from './image-layout.ts';
 
@@ -16,7 +16,7 @@ export type LayerRecord = {
 const fileName = 'layer.json';
 
 export async function readLayerRecord(layout: ImageLayout, diffId: string): Promise<LayerRecord | null> {
-  const facts = parseJson((await readTextIfThere(join(layout.layer(diffId), fileName))) ?? '');
+  const facts = parseTrustedJson((await readTextIfThere(join(layout.layer(diffId), fileName))) ?? '');
   return isRecord(facts)
     ? {
         blob: textOrNull(facts, 'blob'),

@@ -81,7 +81,7 @@ async function layersOfOnly(archive: ImageArchive, id: string): Promise<Readonly
 async function dockerImages(archive: ImageArchive): Promise<readonly ArchivedImage[] | null> {
   const body = await archive.bytes('manifest.json');
   if (body === null) return null;
-  const list = parseJson(body.toString('utf8'));
+  const list = parseJson(body.toString('utf8'), "the archive's manifest.json");
   if (!Array.isArray(list) || !list.every(isRecord))
     throw invalidArchive('its manifest.json is not a list of images');
   if (list.length > limits.archiveImagesMax)
@@ -99,7 +99,7 @@ type Listed = { readonly digest: string; readonly names: readonly string[] };
 async function ociImages(archive: ImageArchive): Promise<readonly ArchivedImage[] | null> {
   const index = await archive.bytes('index.json');
   if (index === null) return null;
-  const value = parseJson(index.toString('utf8'));
+  const value = parseJson(index.toString('utf8'), "the archive's index.json");
   const listed = isRecord(value) ? (listIn(value, 'manifests') ?? []).filter(isRecord) : [];
   if (listed.length > limits.archiveImagesMax)
     throw invalidArchive(`it contains ${listed.length} images; the limit is ${limits.archiveImagesMax}`);
@@ -129,7 +129,7 @@ async function ociImage(
   depth: number = 0,
 ): Promise<ArchivedImage> {
   const body = await blobOf(archive, digest);
-  const value = parseJson(body.toString('utf8'));
+  const value = parseJson(body.toString('utf8'), "the archive's manifest");
   const type = isRecord(value)
     ? textIn(value, 'mediaType') ||
       (value['manifests'] === undefined ? ociManifest : 'application/vnd.oci.image.index.v1+json')
@@ -165,13 +165,16 @@ async function blobOf(archive: ImageArchive, digest: string): Promise<Buffer> {
 /** Manifests by the configuration that they refer to: a later push keeps the original digest of the image. */
 async function manifestsOf(archive: ImageArchive): Promise<ReadonlyMap<string, Buffer>> {
   const found = new Map<string, Buffer>();
-  const index = parseJson((await archive.bytes('index.json'))?.toString('utf8') ?? '');
+  const index = parseJson(
+    (await archive.bytes('index.json'))?.toString('utf8') ?? '',
+    "the archive's index.json",
+  );
   for (const one of isRecord(index)
     ? (listIn(index, 'manifests') ?? []).slice(0, limits.archiveImagesMax)
     : []) {
     const digest = isRecord(one) ? textIn(one, 'digest') : '';
     const body = digestProblem(digest) === undefined ? await archive.bytes(blobPath(digest)) : null;
-    const value = body === null ? null : parseJson(body.toString('utf8'));
+    const value = body === null ? null : parseJson(body.toString('utf8'), "the archive's manifest");
     const config = isRecord(value) ? textIn(recordIn(value, 'config') ?? {}, 'digest') : '';
     if (body !== null && config !== '' && sha256(body) === digest) found.set(config, body);
   }
@@ -232,7 +235,7 @@ async function loadImage(
 }
 
 function layersOf(manifest: Buffer): readonly string[] {
-  const value = parseJson(manifest.toString('utf8'));
+  const value = parseJson(manifest.toString('utf8'), "the archive's manifest");
   const layers = isRecord(value) ? (listIn(value, 'layers') ?? []).filter(isRecord) : [];
   return layers
     .map((layer) => textIn(layer, 'digest'))

@@ -68,7 +68,7 @@ export function encodeManifest(config: Descriptor, layers: readonly Descriptor[]
  */
 export function parseManifest(body: Uint8Array, contentType: string, name: string): Manifest | Index {
   const type = contentType.split(';')[0]?.trim().toLowerCase() ?? '';
-  const value = parseJson(Buffer.from(body).toString('utf8'));
+  const value = parseJson(Buffer.from(body).toString('utf8'), `the manifest of ${name}`);
   if (!isRecord(value)) throw invalid(name, 'its manifest is not a JSON object');
   if (
     type.includes('manifest.v1+prettyjws') ||

@@ -10,6 +10,7 @@ import {
 } from '../../base/shape.ts';
 import { type SentEntry, sentEntry } from './sent-files.ts';
 import { limits } from '../../base/limits.ts';
+import { limitedJson } from '../../base/json-limits.ts';
 
 /**
  * The entries of a path without their contents, which the managers keep outside the store. `isLocal`: the node that
@@ -20,7 +21,7 @@ export const fileList = object({ entries: listOf(sentEntry), isLocal: optional(f
 
 /** Errors: DAEMON_BAD_REQUEST if the text is no such list. */
 export function parseFileList(text: string): FileList {
-  const list = parseJsonText(fileList, text, 'the list of files');
+  const list = parseJsonText(fileList, limitedJson(text, 'the list of files'), 'the list of files');
   if (list.kind !== 'parsed')
     throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: problemsText(list.problems) });
   const { entries } = list.value;

@@ -42,7 +42,8 @@ export class FileContents {
   }
 
   pathOf(digest: string): string {
-    if (!/^[0-9a-f]{64}$/.test(digest)) throw damaged(`${JSON.stringify(digest)} is no digest`);
+    if (!/^[0-9a-f]{64}$/.test(digest))
+      throw damaged(`${JSON.stringify(digest.slice(0, 100))} is no digest`);
     return join(this.#dir, digest);
   }
 

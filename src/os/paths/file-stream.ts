@@ -18,6 +18,8 @@ import { removeFile } from '../files.ts';
 import { pathExistsSync, removeEmptyDirSync } from '../sync-files.ts';
 import { treeFacts } from '../tree-facts.ts';
 import type { FoundFile } from './file-digests.ts';
+import { createJsonGuard } from '../../base/json-limits.ts';
+import { AppError } from '../../base/app-error.ts';
 
 /*
  * The stream in which `flotilla deploy` sends files. Inside gzip, it has the length of a header (four bytes, big
@@ -80,10 +82,22 @@ export class FileUnpacker {
     this.#chunks = this.#stream[Symbol.asyncIterator]();
   }
 
+  /** Reads the header, which is JSON. Errors: BASE_LIMIT, as soon as it exceeds a limit. */
   async readHeader(): Promise<string> {
+    const subject = 'the list of the files';
     const sizeBytes = (await buffer(this.#take(lengthBytes))).readUInt32BE();
-    if (sizeBytes > headerBytesMax) throw new Error('the list of the files is too long');
-    return (await buffer(this.#take(sizeBytes))).toString();
+    if (sizeBytes > headerBytesMax)
+      throw new AppError({
+        code: 'BASE_LIMIT',
+        message: `${subject} is too long: the limit is ${headerBytesMax} bytes`,
+      });
+    const guard = createJsonGuard(subject);
+    const pieces: Buffer[] = [];
+    for await (const piece of this.#take(sizeBytes)) {
+      guard(piece);
+      pieces.push(piece);
+    }
+    return Buffer.concat(pieces).toString();
   }
 
   /** Removes a file, and the directories that become empty, as Git does. */

@@ -3,7 +3,7 @@ import { withoutBucketInHost } from '../../base/bucket-host.ts';
 import type { Clock } from '../../base/clock.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import { wrongInput } from '../../base/error-fact.ts';
-import { isRecord, parseJson } from '../../base/record.ts';
+import { isRecord, parseTrustedJson } from '../../base/record.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import { closeFd } from '../fd-ops.ts';
 import { memoryFile } from '../memory-file.ts';
@@ -135,7 +135,7 @@ function reasonOf({ code, stderr, killedBy }: ProgramEnd): string {
 /** The end of restic's messages, without stack traces and JSON. */
 export function reasonIn(stderr: string): string {
   const lines = stderr.split('\n').flatMap((line) => {
-    const json = line.startsWith('{') ? parseJson(line) : null;
+    const json = line.startsWith('{') ? parseTrustedJson(line) : null;
     if (!isRecord(json)) return [line];
     const { message } = isRecord(json['error']) ? json['error'] : json;
     return typeof message === 'string' ? message.split('\n') : [line];

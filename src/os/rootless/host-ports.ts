@@ -1,5 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
-import { isRecord, parseJson } from '../../base/record.ts';
+import { isRecord, parseTrustedJson } from '../../base/record.ts';
 import { readTextSync, replaceVolatileSync } from '../sync-files.ts';
 import { canonical, targetOf } from './inner-address.ts';
 import type { KitApi, KitPort } from './kit-api.ts';
@@ -32,7 +32,7 @@ export function openHostPorts(api: KitApi, ownersFile: string): HostPorts {
   let isAdopted = false;
   let last: Promise<unknown> = Promise.resolve();
   const adopt = async (): Promise<void> => {
-    const owners = parseJson(readTextSync(ownersFile) ?? '');
+    const owners = parseTrustedJson(readTextSync(ownersFile) ?? '');
     for (const port of await api.list()) {
       const owner = isRecord(owners) ? owners[keyOf(port)] : undefined;
       if (owner === 'containers' || owner === 'routes') open.set(keyOf(port), { id: port.id, owner });

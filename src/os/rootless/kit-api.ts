@@ -2,7 +2,7 @@ import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { AppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
-import { isRecord, numberIn, parseJson, recordIn, textIn } from '../../base/record.ts';
+import { isRecord, numberIn, parseTrustedJson, recordIn, textIn } from '../../base/record.ts';
 import { realClock } from '../real-clock.ts';
 
 /** `proto`: `tcp4`, `tcp6`, `udp4` or `udp6`. The parent is the host. */
@@ -60,7 +60,7 @@ function call(
       );
     request({ socketPath, method, path, signal: timeout(realClock, answerMsMax) }, (response) => {
       text(response).then(
-        (all) => resolve({ status: response.statusCode ?? 0, body: parseJson(all) }),
+        (all) => resolve({ status: response.statusCode ?? 0, body: parseTrustedJson(all) }),
         fail,
       );
     })

@@ -3,7 +3,7 @@ import type { Caller } from '../../actions/caller.ts';
 import type { Dispatch } from '../../actions/dispatch.ts';
 import type { Serve } from '../../actions/node.ts';
 import { execInContainer } from '../../api/containers.ts';
-import { parseJson } from '../../api/json-lines.ts';
+import { parseWireJson } from '../../api/json-lines.ts';
 import { signIn } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Log } from '../../base/log.ts';
@@ -11,6 +11,7 @@ import { acceptBrowserSocket } from '../../wire/browser-socket.ts';
 import { encodeJson, frameTypes } from '../../wire/frames.ts';
 import { failureOf } from '../../wire/http-reply.ts';
 import { pathMatcher } from '../../wire/path-pattern.ts';
+import { limitedJson } from '../../base/json-limits.ts';
 
 type Options = Pick<Caller, 'nodeId' | 'token'> & { readonly dispatch: Dispatch; readonly log: Log };
 
@@ -37,7 +38,10 @@ export function serveTerminal(
       signal: closed.signal,
       warn: () => undefined,
     };
-    const read = async () => ({ parameters, body: parseJson(url.searchParams.get('body') ?? '') });
+    const read = async () => ({
+      parameters,
+      body: parseWireJson(limitedJson(url.searchParams.get('body') ?? '', 'the body')),
+    });
     try {
       // NOTE: the result has the kind that the operation declares.
       const serve = (await dispatch(execInContainer, read, { ...caller, via: 'socket' })) as Serve;

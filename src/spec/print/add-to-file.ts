@@ -1,16 +1,17 @@
-import { type Document, isMap, isNode, isScalar, isSeq, parseDocument, type YAMLMap } from 'yaml';
+import { isMap, isNode, isScalar, isSeq, type YAMLMap } from 'yaml';
 import { isRecord, type JsonRecord } from '../../base/record.ts';
+import { editableDocument } from './editable-document.ts';
 
 /**
  * Adds the keys of other compose files to the text of one. Lists are joined. Comments and all else stay.
  * null: the text has errors, has one of the values already, or has a list or an alias where a key belongs.
  */
 export function withAdditions(text: string, additions: readonly string[]): string | null {
-  const document: Document = parseDocument(text);
+  const document = editableDocument(text);
   if (document.errors.length > 0) return null;
   if (document.toJS() === null) document.contents = document.createNode({});
   for (const addition of additions)
-    if (!addKeys(document.contents, parseDocument(addition).contents)) return null;
+    if (!addKeys(document.contents, editableDocument(addition).contents)) return null;
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
@@ -32,7 +33,7 @@ function addKeys(target: unknown, source: unknown): boolean {
 export function generatedVariablesIn(
   text: string,
 ): { readonly service: string; readonly name: string }[] {
-  const document = parseDocument(text, { merge: true });
+  const document = editableDocument(text, { merge: true });
   const services = document.errors.length === 0 ? document.get('services') : null;
   return (isMap(services) ? services.items : []).flatMap(({ key, value }) =>
     isScalar(key) && isMap(value)
@@ -49,7 +50,7 @@ function namesIn(service: YAMLMap): string[] {
 
 /** The services of a compose file before interpolation. None if it has errors, or includes other files. */
 export function writtenServices(text: string): JsonRecord[] {
-  const document = parseDocument(text, { merge: true });
+  const document = editableDocument(text, { merge: true });
   if (document.errors.length > 0 || document.has('include')) return [];
   try {
     const file: unknown = document.toJS();

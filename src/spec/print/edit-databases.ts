@@ -1,10 +1,11 @@
-import { type Document, isCollection, isMap, isScalar, isSeq, parseDocument } from 'yaml';
+import { type Document, isCollection, isMap, isScalar, isSeq } from 'yaml';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../../model/revisions/override.ts';
 import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { editableDocument } from './editable-document.ts';
 
 /** The databases that `database add` has put into the text of a compose file. */
 export function databasesIn(text: string): DatabaseKind[] {
-  const document = parseDocument(text);
+  const document = editableDocument(text);
   return databaseKinds.filter((kind) => {
     const image = document.getIn(['services', databaseNames[kind].service, 'image']);
     return typeof image === 'string' && databaseFamilyOf(image) === databaseFamilyOf(kind);
@@ -13,7 +14,7 @@ export function databasesIn(text: string): DatabaseKind[] {
 
 /** Removes a database, what connects services to it, and what is left empty. null: the text has no such database. */
 export function withoutDatabase(text: string, kind: DatabaseKind): string | null {
-  const document: Document = parseDocument(text);
+  const document = editableDocument(text);
   const services = document.get('services');
   if (document.errors.length > 0 || !isMap(services) || !databasesIn(text).includes(kind)) return null;
   const { service, volume } = databaseNames[kind];

@@ -1,4 +1,5 @@
-import { type Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
+import { type Document, isMap, isSeq, type YAMLMap } from 'yaml';
+import { editableDocument } from './editable-document.ts';
 
 type Route = { readonly service: string; readonly host: string; readonly port: number };
 
@@ -9,7 +10,7 @@ const routesKey = 'x-ingress';
  * null: the text has errors, the host has other routes, or the place of the route is an alias.
  */
 export function withRoute(text: string, { service, host, port }: Route): string | null {
-  const document: Document = parseDocument(text);
+  const document = editableDocument(text);
   if (document.errors.length > 0) return null;
   document.contents ??= document.createNode({});
   let parent: unknown = document.contents;
@@ -33,7 +34,7 @@ export function withRoute(text: string, { service, host, port }: Route): string 
 
 /** Removes the routes of a host, and what is left empty. null: the text has no such route. */
 export function withoutHost(text: string, host: string): string | null {
-  const document = parseDocument(text);
+  const document = editableDocument(text);
   const services = document.get('services');
   if (document.errors.length > 0 || !isMap(services)) return null;
   const changed = services.items.filter(({ value }) => isMap(value) && removeHost(value, host));
@@ -46,7 +47,7 @@ export function withoutHost(text: string, host: string): string | null {
 
 /** The hosts of the routes in the text of a compose file. */
 export function hostsIn(text: string): string[] {
-  return routesIn(parseDocument(text)).flatMap((one) =>
+  return routesIn(editableDocument(text)).flatMap((one) =>
     isMap(one) ? String(one.get('host')).toLowerCase() : [],
   );
 }

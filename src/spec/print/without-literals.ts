@@ -1,4 +1,5 @@
-import { type Document, isMap, isScalar, isSeq, parseDocument, visit } from 'yaml';
+import { type Document, isMap, isScalar, isSeq, visit } from 'yaml';
+import { editableDocument } from './editable-document.ts';
 
 export type Isolated = {
   readonly text: string;
@@ -20,7 +21,7 @@ type Assignment = {
  * does what connects the services to a database that the file adds, because the copy gets its own.
  */
 export function withoutLiterals(text: string, known: readonly string[]): Isolated {
-  const document: Document = parseDocument(text, { merge: true });
+  const document = editableDocument(text, { merge: true });
   if (document.errors.length > 0) return { text, removed: [] };
   const copy = expanded(document);
   const all = assignmentsIn(copy);

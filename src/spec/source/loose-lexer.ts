@@ -1,4 +1,5 @@
 import { CST, Lexer } from 'yaml';
+import { limits } from '../../base/limits.ts';
 
 const markers: ReadonlySet<string> = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
 
@@ -35,7 +36,9 @@ function* lexemesFrom(text: string, start: number | null): Generator<string, num
     if (isInValue && valueStart !== start && /[\r\n]/.test(lexeme + text.charAt(offset)))
       return valueStart;
     held.push(lexeme);
-    if (depth === 0 || valueStart === start) yield* held.splice(0);
+    // The reader refuses a value that is so long.
+    const isTooLong = held.length > limits.composeFileLexemesMax;
+    if (depth === 0 || valueStart === start || isTooLong) yield* held.splice(0);
   }
   yield* held;
   return null;

@@ -41,6 +41,7 @@ export function readYaml(file: string, content: string | Uint8Array): ReadYaml {
     );
     if (pasted.some((one) => one.severity === 'error')) return { documents: [], diagnostics: pasted };
     if (strict.diagnostics.length === 0) return { ...strict, diagnostics: pasted };
+    if (strict.diagnostics[0]?.code === 'SPEC_FILE_TOO_LARGE') return strict;
     // Fall back to the slower, lenient parser. If it fails too, the strict one has the better errors.
     const counted = new LineCounter();
     const loose = readWith(looseLexemes(decoded), { ...source, lines: counted }, counted);

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { AppError } from '../../base/app-error.ts';
 import { type Clock, timeout } from '../../base/clock.ts';
-import { isRecord, parseJson, textIn } from '../../base/record.ts';
+import { isRecord, parseTrustedJson, textIn } from '../../base/record.ts';
 import { codeOf, transportOver } from '../http-client.ts';
 
 export type DockerCall = {
@@ -50,7 +50,7 @@ export function dockerEngine(socketPath: string, clock: Pick<Clock, 'after'>): D
         send({ method, target, body, protocol: null, signal }),
       );
       if (status >= 400) {
-        const said = parseJson(await inTime(text(bytes)));
+        const said = parseTrustedJson(await inTime(text(bytes)));
         throw new AppError({
           code: status === 404 ? 'DOCKER_NOT_FOUND' : 'DOCKER_CALL_FAILED',
           message: `Docker refused ${method} ${target}: ${isRecord(said) ? textIn(said, 'message') : status}`,
@@ -62,5 +62,5 @@ export function dockerEngine(socketPath: string, clock: Pick<Clock, 'after'>): D
       end.abort();
     }
   };
-  return { stream, call: async (...request) => parseJson(await text(stream(...request))) };
+  return { stream, call: async (...request) => parseTrustedJson(await text(stream(...request))) };
 }

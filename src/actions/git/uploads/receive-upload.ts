@@ -12,6 +12,7 @@ import {
   listingProblem,
   totalBytesOf,
   type UploadEntry,
+  uploadFilesMax,
 } from '../../../model/uploads.ts';
 import { diskSpace, ensureDir, readTextIfThere, writeFileWhole } from '../../../os/files.ts';
 import { FileUnpacker } from '../../../os/paths/file-stream.ts';
@@ -115,7 +116,9 @@ async function applyChange(
 ): Promise<readonly UploadEntry[]> {
   const change = parseJsonText(listingChange, await files.readHeader(), 'listing');
   if (change.kind === 'refused') throw uploadFailed(problemsText(change.problems));
-  const { written } = change.value;
+  const { written, removed } = change.value;
+  if (removed.length > uploadFilesMax)
+    throw uploadFailed(`it removes more than ${uploadFilesMax} files`);
   const { entries, dropped } = listingAfter(before, change.value);
   const excess = excessOf(entries);
   const problem = excess === null ? listingProblem(entries) : `the project has ${excess}`;

@@ -14,6 +14,7 @@ import {
 } from '../../../base/shape.ts';
 import type { ValueOf } from '../../../base/shape.ts';
 import type { SeccompCondition, SeccompProfile, SeccompRule } from './profile.ts';
+import { limitedJson } from '../../../base/json-limits.ts';
 
 /**
  * Reads a seccomp profile in Docker's JSON format.
@@ -23,9 +24,10 @@ import type { SeccompCondition, SeccompProfile, SeccompRule } from './profile.ts
 export function parseSeccompProfile(json: string): SeccompProfile {
   let document: unknown;
   try {
-    document = JSON.parse(json);
+    document = JSON.parse(limitedJson(json, 'the seccomp profile'));
   } catch (error) {
-    throw invalid(`is not JSON: ${error instanceof Error ? error.message : String(error)}`);
+    if (!(error instanceof SyntaxError)) throw error;
+    throw invalid(`is not JSON: ${error.message}`);
   }
   const parsed = parseStrict(profileShape, document, 'profile');
   if (parsed.kind === 'refused') throw invalid(`is invalid: ${problemsText(parsed.problems)}`);
