@@ -16,7 +16,7 @@ import { asUser } from './remote/as-user.ts';
 
 const stop = new AbortController();
 
-const send: (report: JobReport<JobEvent<SourceJob>>) => void = serveParent((message) => {
+const send: (report: JobReport<JobEvent<SourceJob>>) => void = serveParent('source', (message) => {
   // NOTE: the daemon is part of this program.
   const order = message as JobOrder;
   if (order.kind === 'start') return void run(order.job, order.daemonPid).catch(reportFailure);

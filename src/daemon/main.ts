@@ -18,6 +18,7 @@ import { checkConfig, readConfig } from './config.ts';
 import { startLocked } from './locked.ts';
 import { checkWithoutDaemon, removeNetwork } from './open-net.ts';
 import { LocalListener } from '../server/local-listener.ts';
+import { nameProcess } from '../os/process-name.ts';
 
 /** Just above the value that the OOM killer never kills. */
 const protectedScore = -999;
@@ -176,6 +177,7 @@ function readArguments(args: readonly string[]): {
   return { readyFd: fd === null ? null : Number(fd), logFile };
 }
 
+nameProcess('flotilla-daemon');
 setUpOutgoingConnections();
 main(process.argv.slice(2)).catch((error: unknown) => {
   const text =

@@ -8,6 +8,7 @@ import { verifyStopped } from '../manager/store/ops/verify.ts';
 import { OwnMembership, storeDirOf } from '../membership/membership.ts';
 import { restoreNode, restoreStore } from '../membership/restore-node.ts';
 import { realClock } from '../os/real-clock.ts';
+import { nameProcess } from '../os/process-name.ts';
 
 /**
  * Operations on a stopped manager's store, as a separate executable that the command starts, because the
@@ -89,6 +90,7 @@ function pathOf(path: string | undefined): string {
   return path;
 }
 
+nameProcess('flotilla-store');
 main(process.argv.slice(2)).then(
   (result) => process.stdout.write(`${JSON.stringify(result)}\n`),
   (error: unknown) => {

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { isRecord, type JsonRecord, numberIn } from '../base/record.ts';
 import { Replies } from '../base/replies.ts';
 import { type WorkerName, workerUrl } from './worker-files.ts';
+import { nameProcess } from './process-name.ts';
 
 /**
  * A child process that runs one of our modules and communicates in JSON. It exits when this process does, for
@@ -108,7 +109,11 @@ export function requestsTo(
 }
 
 /** The child's side: receives messages from the parent, and exits with it. */
-export function serveParent(listener: (message: unknown) => void): (message: object) => void {
+export function serveParent(
+  name: WorkerName,
+  listener: (message: unknown) => void,
+): (message: object) => void {
+  nameProcess(`flotilla-${name}`);
   process.on('message', listener);
   process.on('disconnect', () => process.exit(0));
   // NOTE: a message to a parent that has just exited is lost, and 'disconnect' follows.

@@ -8,7 +8,7 @@ import type { FileJob } from './file-job.ts';
 
 let queue: Promise<void> = Promise.resolve();
 
-const report = serveParent((message) => {
+const report = serveParent('file', (message) => {
   queue = queue.then(() => work(message));
 });
 

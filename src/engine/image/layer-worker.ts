@@ -14,7 +14,7 @@ import { unpackLayer } from './unpack-layer.ts';
 let grown = new Signal();
 let progress = { availableBytes: 0, isWhole: false, isCancelled: false };
 
-const report = serveParent((message) => {
+const report = serveParent('layer', (message) => {
   if (!isRecord(message)) return;
   const job = recordIn(message, 'job');
   if (job !== null) {

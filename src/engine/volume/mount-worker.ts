@@ -9,7 +9,7 @@ export type MountRequest =
   | { readonly kind: 'mount'; readonly options: MountOptions }
   | { readonly kind: 'ask' | 'unmount'; readonly target: string };
 
-const answer = serveParent((message) => {
+const answer = serveParent('mount', (message) => {
   try {
     // NOTE: only its parent sends messages.
     perform(message as MountRequest);

@@ -33,7 +33,7 @@ setUpOutgoingConnections();
 
 let session: Omit<AcmeSession, 'close'> | null = null;
 
-const respond: (response: AcmeResponse) => void = serveParent((message) => {
+const respond: (response: AcmeResponse) => void = serveParent('acme', (message) => {
   // NOTE: only its parent sends messages.
   const { id, request } = message as { readonly id: number; readonly request: AcmeRequest };
   perform(request).then(

@@ -22,6 +22,7 @@ import type { HandedSockets, Command, Reply } from './control.ts';
 import { createForwarders } from '../port-forwarder.ts';
 import { createNameTables } from './name-table.ts';
 import { createDnsServer } from './server.ts';
+import { nameProcess } from '../../os/process-name.ts';
 
 /**
  * Without a network, it waits for the next one for a while, so that an `up` after a `down` finds it running.
@@ -30,6 +31,7 @@ const idleMs = 10_000;
 /** The maximum number of log lines that are kept for the next daemon. */
 const linesMax = 100;
 
+nameProcess('flotilla-dns');
 const service = thisService();
 const [socketPath = '', errorFile = '', build = '', upstreamPort = '53'] = service.args;
 const connections = new Set<Socket>();

@@ -46,7 +46,7 @@ const user = (groups: string): string =>
 const member = user('--groups flotilla');
 const ui = `curl -fsS "$(${member} ui --no-open)"`;
 const traces = `
-  grep -e "$FLOTILLA_ROOT/" -e "$FLOTILLA_RUN/" /proc/self/mountinfo || true; pgrep -a 'conmon|httpd|MainThread|node' || true
+  grep -e "$FLOTILLA_ROOT/" -e "$FLOTILLA_RUN/" /proc/self/mountinfo || true; pgrep -a 'conmon|httpd|MainThread|flotilla|node' || true
   nft list tables; ip -br link | cut -d' ' -f1; ip route; ip rule`;
 let tracesBefore: string;
 
