@@ -1,6 +1,7 @@
 import { compareText } from '../base/compare-text.ts';
 import { integerFrom, listOf, object, oneOf, type Shape, struct, text } from '../base/shape.ts';
 import { bytesSize } from '../base/units.ts';
+import { shorten } from '../base/shorten.ts';
 
 /*
  * The files of `flotilla deploy`. Both sides sort their listings into the same groups, and compare the digests of
@@ -25,6 +26,9 @@ export const uploadFilesMax = 100_000;
 export const uploadBytesMax: number = 1024 ** 3;
 export const groupCount = 256;
 const nameCharsMax = 1024;
+/** What Linux allows for one part of a path. */
+const partBytesMax = 255;
+const encoder = new TextEncoder();
 
 export const uploadEntry: Shape<UploadEntry> = struct<UploadEntry>({
   name: text,
@@ -91,7 +95,7 @@ export function excessOf(files: readonly { readonly sizeBytes: number }[]): stri
   if (files.length > uploadFilesMax) return `more than ${uploadFilesMax} files`;
   const sizeBytes = totalBytesOf(files);
   return sizeBytes > uploadBytesMax
-    ? `${bytesSize(sizeBytes)}, and the limit is ${bytesSize(uploadBytesMax)}`
+    ? `${bytesSize(sizeBytes - uploadBytesMax)} too much: the limit is ${bytesSize(uploadBytesMax)}`
     : null;
 }
 
@@ -104,7 +108,9 @@ export function listingProblem(entries: readonly UploadEntry[]): string | null {
   if (names.size < entries.length) return 'it lists a file twice';
   const dirs = new Set<string>();
   for (const { name, kind, digest } of entries) {
-    if (name.length > nameCharsMax || !name.isWellFormed() || /\0|(?:^|\/)\.{0,2}(?:\/|$)/.test(name))
+    const excess = nameExcess(name);
+    if (excess !== null) return `the path ${JSON.stringify(shorten(name, 100))} ${excess}`;
+    if (!name.isWellFormed() || /\0|(?:^|\/)\.{0,2}(?:\/|$)/.test(name))
       return `${JSON.stringify(name.slice(0, 200))} is not a path inside the project`;
     if (kind === 'link' && !/^[^\0]{1,1024}$/.test(digest))
       return `the link ${JSON.stringify(name)} has an invalid target`;
@@ -116,4 +122,12 @@ export function listingProblem(entries: readonly UploadEntry[]): string | null {
     }
   }
   return null;
+}
+
+function nameExcess(name: string): string | null {
+  if (name.length > nameCharsMax) return `has more than ${nameCharsMax} characters`;
+  // A character has at most three bytes.
+  const isTooLong = (part: string): boolean =>
+    3 * part.length > partBytesMax && encoder.encode(part).length > partBytesMax;
+  return name.split('/').some(isTooLong) ? `has a name of more than ${partBytesMax} bytes` : null;
 }

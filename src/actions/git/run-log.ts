@@ -1,6 +1,6 @@
 import type { GitSettings } from '../../api/git.ts';
-import { secretCharsMin } from '../../model/revisions/variables.ts';
 import type { Senders } from './uploads/senders.ts';
+import { secretSpellings } from '../../model/revisions/secret-spellings.ts';
 
 /** What only the leader's memory has. */
 export type GitRuns = {
@@ -22,7 +22,8 @@ const storedCharsMax = 32_000;
 
 /** The output of a run that is in progress, without its secrets. */
 export class RunLog {
-  #secrets: readonly string[] = [];
+  readonly #secrets: string[] = [];
+  #spellings: readonly string[] = [];
   readonly #lines: string[] = [];
   #dropped = 0;
 
@@ -37,14 +38,12 @@ export class RunLog {
   }
 
   addSecrets(secrets: readonly (string | null | undefined)[]): void {
-    this.#secrets = [...this.#secrets, ...secrets]
-      .flatMap((one) => one?.split('\n').map((line) => line.trim()) ?? [])
-      .filter((one) => one.length >= secretCharsMin)
-      .sort((a, b) => b.length - a.length);
+    this.#secrets.push(...secrets.flatMap((one) => one ?? []));
+    this.#spellings = secretSpellings(this.#secrets);
   }
 
   hide(text: string): string {
-    return this.#secrets.reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
+    return this.#spellings.reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
   }
 
   add(text: string): void {

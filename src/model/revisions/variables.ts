@@ -59,13 +59,16 @@ export function valuesOf(all: Variables): Record<string, string> {
 
 /** The text of a `.env` file with exactly these values. */
 export function dotenvText(values: Readonly<Record<string, string>>): string {
-  const escapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
   const quoted = (value: string): string =>
-    /^[\w.,:/@+-]*$/.test(value)
-      ? value
-      : `"${value.replace(/[\\"$\n\r\t]/g, (one) => escapes[one] ?? `\\${one}`)}"`;
+    /^[\w.,:/@+-]*$/.test(value) ? value : `"${inDotenvQuotes(value)}"`;
   return Object.keys(values)
     .sort()
     .map((name) => `${name}=${quoted(values[name] ?? '')}\n`)
     .join('');
+}
+
+/** A value as it is written between the double quotes of an env file. */
+export function inDotenvQuotes(value: string): string {
+  const escapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+  return value.replace(/[\\"$\n\r\t]/g, (one) => escapes[one] ?? `\\${one}`);
 }

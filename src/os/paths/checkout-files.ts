@@ -5,7 +5,8 @@ import { withParents } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { readBeginning } from '../files.ts';
 import { run } from '../spawn.ts';
-import { pathExistsSync } from '../sync-files.ts';
+import { pathExistsSync, listDirSync, statFileSync } from '../sync-files.ts';
+import { shellWord } from '../../base/shell-word.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -68,7 +69,7 @@ async function listFiles(
     if (line.startsWith('S') && lstatSync(join(dir, name), { throwIfNoEntry: false }) === undefined)
       throw incomplete(`this sparse checkout lacks ${name}`, 'git sparse-checkout disable');
     if (isTracked ? line.startsWith('160000', 2) : name.endsWith('/')) {
-      const inner = await listInnerRepository(join(dir, name), env);
+      const inner = await listInnerRepository(dir, name, env);
       for (const one of inner.tracked) found[isTracked ? 'tracked' : 'untracked'].push(join(name, one));
       for (const one of inner.untracked) found.untracked.push(join(name, one));
     } else found[isTracked ? 'tracked' : 'untracked'].push(name);
@@ -78,9 +79,39 @@ async function listFiles(
   return found;
 }
 
-function listInnerRepository(dir: string, env: Environment): Promise<CheckoutFiles> {
+/** A link to a commit that Git would not fetch has no files, as in a clone and in the run of a push. */
+async function listInnerRepository(
+  parent: string,
+  name: string,
+  env: Environment,
+): Promise<CheckoutFiles> {
+  const dir = join(parent, name);
   if (pathExistsSync(join(dir, '.git'))) return listFiles(dir, env, []);
-  throw incomplete(`the submodule ${dir} is not checked out`, 'git submodule update --init --recursive');
+  if (await isFetchedSubmodule(parent, name, env))
+    throw incomplete(
+      `the submodule ${dir} is not checked out`,
+      `git -C ${shellWord(parent)} submodule update --init --recursive -- ${shellWord(name)}`,
+    );
+  if (statFileSync(dir)?.isDirectory !== true || listDirSync(dir).length === 0)
+    return { tracked: [], untracked: [] };
+  throw incomplete(
+    `Git doesn't see the files in ${dir}, because it has recorded that directory as another repository`,
+    `git -C ${shellWord(parent)} rm --cached -- ${shellWord(name)}`,
+  );
+}
+
+/** Whether `.gitmodules` has this path, without `update = none`. */
+async function isFetchedSubmodule(parent: string, name: string, env: Environment): Promise<boolean> {
+  const [top = '', prefix = ''] = (
+    await git(parent, env, ['rev-parse', '--show-toplevel', '--show-prefix'])
+  ).split('\n');
+  if (!pathExistsSync(join(top, '.gitmodules'))) return false;
+  // Each setting is `KEY<line feed>VALUE`.
+  const settings = (await git(top, env, ['config', '--file=.gitmodules', '--list', '-z'])).split('\0');
+  const ending = `.path\n${prefix}${name}`;
+  return settings.some(
+    (one) => one.endsWith(ending) && !settings.includes(`${one.slice(0, -ending.length)}.update\nnone`),
+  );
 }
 
 async function refusePointer(path: string): Promise<void> {

@@ -100,7 +100,9 @@ test.for([
     'below a file',
   ],
   ['one name twice', [{ ...file('l'), kind: 'link', digest: '../x' }, file('l')], 'twice'],
-  ['too many bytes', [file('x', 2 ** 30), file('y', 1)], 'the limit is 1GiB'],
+  ['too many bytes', [file('x', 2 ** 30), file('y', 9)], '9B too much: the limit is 1GiB'],
+  ['a long name', [file(`${'ü'.repeat(128)}/x`)], 'a name of more than 255 bytes'],
+  ['too many values', Array(250_000).fill({}), 'more than 250000 values'],
   ['too many files', Array.from({ length: 100_000 }, (_, n) => file(`${n}`)), 'more than 100000 files'],
 ] as const)('the server refuses %s before it writes', async ([, written, message]) => {
   sh('ln -s .. up');
@@ -162,7 +164,6 @@ test.for([
   ['mkdir videos; truncate -s 2G videos/a', 'videos (1 file, 2GiB)'],
   ['touch a; echo nonsense >.git', "Git can't say"],
   [`mkdir d; touch a d/b; ${committed}; git sparse-checkout set e`, 'lacks d/b'],
-  [`mkdir s; (cd s; touch a; ${committed}); ${committed}; rm -rf s/.git`, 'not checked out'],
   [
     `echo 'version https://git-lfs.github.com/spec/v1' >a; touch .gitattributes; ${committed}; echo 'a filter=lfs' >.gitattributes`,
     'Git LFS',
@@ -179,6 +180,32 @@ const sent = {
   upload: { id: '1', tree: 't', of: 'commit' },
 };
 const pushed = { trigger: 'push', commit: 'a', createdMs: 0 };
+
+const nested = `touch b; mkdir n; (cd n; touch a; ${committed}); ${committed}`;
+const withSubmodule = `(cd ../server; touch a; ${committed}); git submodule -q add ../server s; ${committed}; git submodule -q deinit s`;
+
+test.for([
+  ['a repository that was added by mistake', `${nested}; rm -rf n; mkdir n`, ['b']],
+  [
+    'a submodule that is never updated',
+    `git init -q; ${withSubmodule}; git config -f .gitmodules submodule.s.update none`,
+    ['.gitmodules'],
+  ],
+])('a clone is sent without %s', async ([, script, names]) => {
+  sh(script);
+  expect(namesOf(await readCheckout(laptop, env))).toEqual(names);
+});
+
+test.for([
+  ['files below a link to a commit', `${nested}; rm -rf n/.git`, 'n/a'],
+  ['a missing submodule', `${nested}; ${withSubmodule}; rm -rf n; mkdir n`, 's/a'],
+])('the hint helps with %s', async ([, script, name]) => {
+  sh(script);
+  const error = await readCheckout(laptop, env).catch((thrown) => thrown);
+  expect(error.code).toBe('CLI_CHECKOUT');
+  sh(error.hint);
+  expect(namesOf(await readCheckout(laptop, env))).toContain(name);
+});
 
 test('uploads are neither merged nor replaced', () => {
   const runs = [pushed, sent, sent, pushed].reduce(withRequest, []);

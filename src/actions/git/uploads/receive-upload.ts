@@ -96,7 +96,9 @@ async function withFiles<T>(
   try {
     return await read(files);
   } catch (error) {
-    throw isAppError(error, 'DAEMON_UPLOAD_FAILED') ? error : uploadFailed(messageOf(error));
+    if (isAppError(error, 'DAEMON_UPLOAD_FAILED')) throw error;
+    // An error of the system has the file's path on this server.
+    throw uploadFailed(messageOf(error).replaceAll(`${dir}/`, ''));
   } finally {
     ended.removeEventListener('abort', giveUp);
     sender.deliver = undefined;
@@ -122,7 +124,7 @@ async function applyChange(
   const { entries, dropped } = listingAfter(before, change.value);
   const excess = excessOf(entries);
   const problem = excess === null ? listingProblem(entries) : `the project has ${excess}`;
-  if (problem !== null) throw uploadFailed(problem);
+  if (problem !== null) throw uploadFailed(problem, 'change these files, or list them in .gitignore');
   const [disk, sizeBytes] = [await diskSpace(dir), totalBytesOf(written)];
   const { bytes, inodes } = spaceLeftByBuild(disk);
   if (lackOf(disk, { bytes: bytes + sizeBytes, inodes: inodes + written.length }) !== null)

@@ -5,6 +5,7 @@ import { sourceOfRevision } from './kept-source.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
 import { versionsOf } from '../revisions.ts';
+import { secretSpellings } from '../../../model/revisions/secret-spellings.ts';
 
 /** A source is parsed once, however many services ask. */
 const known = new WeakMap<RevisionObject, readonly string[]>();
@@ -39,11 +40,7 @@ export function maskAllValues(view: View, revision: RevisionObject, text: string
 }
 
 function masked(text: string, values: readonly string[]): string {
-  return values
-    .flatMap((one) => one.split('\n').map((line) => line.trim()))
-    .filter((one) => one.length >= secretCharsMin)
-    .sort((a, b) => b.length - a.length)
-    .reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
+  return secretSpellings(values).reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
 }
 
 function secretsOf(view: View, revision: RevisionObject): readonly string[] {
