@@ -12,7 +12,7 @@ useRelease('df04ae64', 2, (opened) => void (lab = opened));
 
 /** These need other machines or programs, change the system or replace the store, or run until Ctrl-C. */
 const leftOut = [
-  /:\/\/|@|--context|context |swarm (join |upgrade)/,
+  /:\/\/|@|--provider|--context|context |swarm (join |upgrade)/,
   /registry\.|image (verify|sign|sbom|policy set '\*')|scan|login|push|pull/,
   /doctor|daemon|rootless|import-docker|store (restore|recover)|\| *source/,
   /logs.* (-f|--follow)\b|stats|watch|port-forward|flotilla ui( *#|$)|compose up(?!.* -d)|(&&|\|)$/,
@@ -70,6 +70,9 @@ test('each command of the manual of 0.6.0 that succeeds with 0.6.0 still succeed
       'shop/app.yaml': app,
       'shop/restic.password': 'horse',
     });
+  // The manual adds domains, whose certificates would be ordered from a public CA.
+  for (const machine of lab.machines)
+    machine.configure({ acme: { directory: 'https://127.0.0.1:1/directory' } });
   expect(await onBoth(deploy, lab.program)).toMatchObject([{ code: 0 }, { code: 0 }]);
   await upgrade(upgraded);
 
@@ -88,5 +91,5 @@ test('each command of the manual of 0.6.0 that succeeds with 0.6.0 still succeed
     }
   }
   expect(broken).toEqual([]);
-  expect(succeeded.length).toBeGreaterThan(140);
-}, 900_000);
+  expect(succeeded.length).toBeGreaterThan(170);
+}, 1_500_000);
