@@ -26,7 +26,11 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/product/{dropped-data,renamed-services,generated,networks-volumes}',
     'e2e/cluster/{data*,volume-move,path-moves,shared-storage,home,members}',
   ],
-  'src/actions/git': ['e2e/product/{generated*,git-statuses,settings}', 'e2e/releases/*-pushes*'],
+  'src/actions/git': [
+    'e2e/product/{generated*,git-statuses,settings}',
+    'e2e/releases/*-pushes*',
+    'releases/*',
+  ],
   'src/actions/{images,policy,scans}': ['e2e/product/image-*', 'e2e/cluster/*image*', 'e2e/images/*'],
   'src/actions/{projects,revisions}': [
     'e2e/product/{plan,changes,down,rerun,revision-files,settings}',
@@ -67,7 +71,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/daemon': ['e2e/product/{shutdown,lost-store,crash}', 'e2e/cluster/lab', 'e2e/rootless/*'],
   'src/deploy': ['e2e/product/{deploy-module,fullstack,large-contexts}', 'e2e/cluster/deploy-election'],
-  'src/{deploy/commit,init}': ['e2e/product/generated*', 'e2e/releases/*-pushes*'],
+  'src/{deploy/commit,init}': ['e2e/product/generated*', 'e2e/releases/*-pushes*', 'releases/*'],
   'src/{docker,server/docker}': ['e2e/docker/*'],
   'src/{dockerfile,*/build}': ['e2e/product/{build*,git-builds,links}', 'conformance'],
   'src/engine': ['e2e/engine/*', 'e2e/product/{log*,image-*}'],
@@ -79,7 +83,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   'src/{membership,trust}': [
     'e2e/cluster/{*join,roles,roaming,own-address,last-manager,locked-out,autolock}',
   ],
-  'src/model': ['e2e/product/language', 'api/*', 'e2e/releases/*'],
+  'src/model': ['e2e/product/language', '{api,releases}/*', 'e2e/releases/*'],
   'src/net': ['e2e/net/*', 'e2e/cluster/{networks,firewalls,resolvers}', 'e2e/product/ping'],
   'src/os': ['e2e/engine/*', 'e2e/install/{doctor-fix,hosts,way-out}', 'e2e/rootless/*'],
   'src/raft': ['sim/*', 'e2e/cluster/quorum', 'sim', 'raft-vectors', 'mutations'],
