@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { AppError } from '../base/app-error.ts';
 import { cleanSaved, decodeSaved } from '../base/saved-text.ts';
 import type { Folder } from '../init/recipe.ts';
-import { namesIn } from '../os/compose-host.ts';
 import { readPlainFile } from '../os/plain-file.ts';
 import { whyUnread } from '../spec/unread-file.ts';
+import { entriesIn } from '../os/paths/folder-entries.ts';
 
 /** Lock files are the largest. */
 export const sourceBytesMax: number = 32 * 1024 * 1024;
@@ -15,13 +15,16 @@ export const sourceBytesMax: number = 32 * 1024 * 1024;
  */
 export function sourceFolder(dir: string): Folder {
   const listings = new Map<string, readonly string[]>();
+  const list = (path: string): readonly string[] => {
+    const entries = entriesIn(join(dir, path));
+    // A search also asks for the names in thousands of files.
+    for (const one of entries) if (one.isFile()) listings.set(`${path}/${one.name}`, []);
+    const names = entries.map((one) => one.name).sort();
+    listings.set(path, names);
+    return names;
+  };
   return {
-    names: (path) => {
-      const whole = join(dir, path);
-      const names = listings.get(whole) ?? [...namesIn(whole)].sort();
-      listings.set(whole, names);
-      return names;
-    },
+    names: (path) => listings.get(path) ?? list(path),
     text: (path) => {
       const found = readPlainFile(join(dir, path), { maxBytes: sourceBytesMax });
       if (found.kind === 'file') return sourceText(found.content);

@@ -16,6 +16,7 @@ export function unrunMigrations(
   { migrateCommand, suggest }: GenerateOptions,
 ): string[] {
   if (migrateCommand === 'none' || /migrat|initdb\.d/i.test(JSON.stringify(services))) return [];
+  const byContext = new Map<string, ReturnType<typeof migrationsIn>>();
   const all = Object.entries(services).map(([name, service]) => {
     const { context = '', dockerfile = 'Dockerfile', dockerfile_inline: inline } = service.build ?? {};
     const folder = isWithin(topDir, context)
@@ -37,7 +38,8 @@ export function unrunMigrations(
     const mayRun =
       [lines, ...(steps.match(/^RUN .*/gim) ?? [])].some((one) => migrating.test(one)) ||
       (folder !== null && script.test(lines));
-    return { name, mayRun, found: folder && migrationsIn(folder) };
+    if (!byContext.has(context)) byContext.set(context, folder && migrationsIn(folder));
+    return { name, mayRun, found: byContext.get(context) };
   });
   // Without a known tool, the server is likely to run them itself.
   const { name, found } = all.find((one) => one.found && one.found.command !== 'COMMAND') ?? {};

@@ -9,8 +9,6 @@ export function readStandardInput(maxBytes: number): FoundFile {
 }
 
 export function namesIn(folder: string): ReadonlySet<string> {
-  // A search also asks for thousands of files, and an exception for each of them would be slow.
-  if (!existsSync(`${folder}/`)) return new Set();
   try {
     return new Set(readdirSync(folder));
   } catch {

@@ -8,6 +8,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { ignorePatterns, type IgnoreRules } from '../../base/ignore.ts';
 import { packFolder, type PackOptions, topPathsOf } from '../../os/pack-folder.ts';
 import type { Access } from '../access.ts';
+import { hasMoreBytes } from '../../os/paths/folder-entries.ts';
 
 export type Archive = Extract<ImageBuildRequest['contexts'][string], { kind: 'archive' }>;
 type Pack = (options: PackOptions) => ReturnType<typeof packFolder>;
@@ -47,7 +48,10 @@ export class FolderContexts {
       const tops = stamps === 'listing' ? topPathsOf(folder) : [];
       return packFolder(folder, { stamps, paths: paths && [...paths, ...tops], ignore });
     };
-    const whole = collectedIfSmall(pack({}), this.#smallBytesMax);
+    // Adding up sizes is several times cheaper than packing files that are then thrown away.
+    const whole = hasMoreBytes(folder, this.#smallBytesMax, ignore)
+      ? null
+      : collectedIfSmall(pack({}), this.#smallBytesMax);
     if (whole !== null) return { ...(await sendArchive(whole, this.#access)), ...ignored };
     this.#listed.set(name, pack);
     const listing = pack({ stamps: 'listing', paths: [] });
