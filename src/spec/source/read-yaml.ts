@@ -34,6 +34,7 @@ export function readYaml(file: string, content: string | Uint8Array): ReadYaml {
     );
   }
   try {
+    if (isKnownToBeTooLong(decoded)) return tooManyTokens(file);
     const strict = readWith(new Lexer().lex(decoded), source, lines);
     const pasted = pastingFaults(
       source,
@@ -114,14 +115,7 @@ function watch(
   file: string,
 ): ReadYaml | undefined {
   guard.lexemes += 1;
-  if (guard.lexemes > limits.composeFileLexemesMax) {
-    return refuse(
-      file,
-      'SPEC_FILE_TOO_LARGE',
-      `the file has more than ${limits.composeFileLexemesMax} tokens`,
-      'split it with `include:`',
-    );
-  }
+  if (guard.lexemes > limits.composeFileLexemesMax) return tooManyTokens(file);
   if (lexeme === '[' || lexeme === '{') guard.flowDepth += 1;
   else if (lexeme === ']' || lexeme === '}') guard.flowDepth -= 1;
   else if (lexeme === '-' || lexeme === '?') guard.lineDepth += 1;
@@ -129,6 +123,21 @@ function watch(
   return guard.flowDepth > limits.composeDepthMax || guard.lineDepth > limits.composeDepthMax
     ? tooDeep(file)
     : undefined;
+}
+
+/** Counts the tokens of a long text, which takes a fraction of the time and memory of parsing them. */
+function isKnownToBeTooLong(text: string): boolean {
+  const max = limits.composeFileLexemesMax;
+  return text.length > max && new Lexer().lex(text).drop(max).next().done !== true;
+}
+
+function tooManyTokens(file: string): ReadYaml {
+  return refuse(
+    file,
+    'SPEC_FILE_TOO_LARGE',
+    `the file has more than ${limits.composeFileLexemesMax} tokens`,
+    'split it with `include:`',
+  );
 }
 
 function tooDeep(file: string): ReadYaml {
