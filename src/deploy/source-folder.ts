@@ -4,7 +4,7 @@ import { cleanSaved, decodeSaved } from '../base/saved-text.ts';
 import type { Folder } from '../init/recipe.ts';
 import { readPlainFile } from '../os/plain-file.ts';
 import { whyUnread } from '../spec/unread-file.ts';
-import { entriesIn } from '../os/paths/folder-entries.ts';
+import { entriesIn } from '../os/compose-host.ts';
 
 /** Lock files are the largest. */
 export const sourceBytesMax: number = 32 * 1024 * 1024;

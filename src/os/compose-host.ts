@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, realpathSync, type Dirent } from 'node:fs';
 import { join } from 'node:path';
 import { type FoundFile, readUpTo } from './plain-file.ts';
 
@@ -9,11 +9,15 @@ export function readStandardInput(maxBytes: number): FoundFile {
 }
 
 export function namesIn(folder: string): ReadonlySet<string> {
+  return new Set(entriesIn(folder).map((one) => one.name));
+}
+
+/** The entries of a directory with their types; none if it can't be listed. */
+export function entriesIn(folder: string): Dirent[] {
   try {
-    return new Set(readdirSync(folder));
+    return readdirSync(folder, { withFileTypes: true });
   } catch {
-    // A directory that can't be listed counts as empty.
-    return new Set();
+    return [];
   }
 }
 

@@ -8,7 +8,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { ignorePatterns, type IgnoreRules } from '../../base/ignore.ts';
 import { packFolder, type PackOptions, topPathsOf } from '../../os/pack-folder.ts';
 import type { Access } from '../access.ts';
-import { hasMoreBytes } from '../../os/paths/folder-entries.ts';
+import { hasMoreBytes } from '../../os/paths/folder-size.ts';
 
 export type Archive = Extract<ImageBuildRequest['contexts'][string], { kind: 'archive' }>;
 type Pack = (options: PackOptions) => ReturnType<typeof packFolder>;

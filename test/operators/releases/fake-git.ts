@@ -53,6 +53,10 @@ export function namesIn(dir: string): ReadonlySet<string> {
   );
 }
 
+export function entriesIn(dir: string) {
+  return [...namesIn(dir)].map((name) => ({ name, isFile: () => true }));
+}
+
 export function followFirstLink(path: string): string {
   return path;
 }

@@ -1,14 +1,6 @@
-import { type Dirent, lstatSync, readdirSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { type IgnoreRules, matchBelow, type ParentMatch } from '../../base/ignore.ts';
-
-/** The entries of a directory with their types; none if it can't be listed. */
-export function entriesIn(dir: string): Dirent[] {
-  try {
-    return readdirSync(dir, { withFileTypes: true });
-  } catch {
-    return [];
-  }
-}
+import { entriesIn } from '../compose-host.ts';
 
 /**
  * Whether the files below a directory are known to exceed a size, without opening one. It follows no link, and doesn't

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { hasMoreBytes } from '../../src/os/paths/folder-entries.ts';
+import { hasMoreBytes } from '../../src/os/paths/folder-size.ts';
 
 test('sizes are added up through directories, but not through links', () => {
   using dir = mkdtempDisposableSync(`${tmpdir()}/sizes-`);
