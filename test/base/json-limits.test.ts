@@ -39,7 +39,7 @@ test.for([
   [limits.jsonValuesMax, (count) => `[${'1,'.repeat(count - 2)}1]`],
   [limits.jsonKeysMax, (count) => `{${'"":1,'.repeat(count - 1)}"":1}`],
   [limits.jsonCollectionsMax, objects],
-])('the limit of %i is exact', ([limit, textOf]) => {
+] as const)('the limit of %i is exact', ([limit, textOf]) => {
   expect(() => limitedJson(textOf(limit), 'it')).not.toThrow();
   expect(() => limitedJson(textOf(limit + 1), 'it')).toThrow(`it has more than ${limit} values`);
 });
@@ -50,7 +50,7 @@ test.for([
   ['the webhook', (text) => followedPush(Buffer.from(`payload=${text}&a=b`), {})],
   ['the manifest of web', (text) => parseManifest(Buffer.from(text), '', 'web')],
   ['the request', (text) => readJsonBody(Readable.from([Buffer.from(text)]))],
-])('%s is counted before it is parsed', async ([subject, read]) => {
+] as const)('%s is counted before it is parsed', async ([subject, read]) => {
   const unfinished = objects(limits.jsonCollectionsMax + 1).slice(0, -1);
   await expect(async () => read(unfinished)).rejects.toThrow(`${subject} has more than 250000 values`);
 });

@@ -35,7 +35,7 @@ test('JSON from users only reaches parsers with limits', () => {
   const listed = Object.values(trusted)
     .flatMap((names) => names.trim().split(/\s+/))
     .map((one) => one.split('*'))
-    .flatMap(([path, count = 1]) => Array(Number(count)).fill(path));
+    .flatMap(([path, count = 1]) => Array<string>(Number(count)).fill(path));
   const unlimited =
     /(?<!function )\b(?:JSON\.parse|parseJsonText|(?:parse|read)TrustedJson|parseWireJson)\((?!\s*(?:\w+,\s*)?limitedJson\()|JSON\.parse\)|\.json\(\)/g;
   expect(usesOf(unlimited), 'use parseJson, readJsonBody or limitedJson').toEqual(listed.sort());
