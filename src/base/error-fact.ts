@@ -1,5 +1,3 @@
-import { isRecord } from './record.ts';
-
 /** The fields of each kind of fact. All of them are strings. */
 type FieldsOfKind = {
   'no-such': 'type' | 'name';
@@ -88,7 +86,10 @@ export function wordingOf({ fact, message }: Worded, wordings: Wordings): string
 /** NOTE: the sender may be newer, and have further kinds. */
 export function isErrorFact(value: unknown): value is ErrorFact {
   return (
-    isRecord(value) && 'kind' in value && Object.values(value).every((one) => typeof one === 'string')
+    typeof value === 'object' &&
+    value !== null &&
+    'kind' in value &&
+    Object.values(value).every((one) => typeof one === 'string')
   );
 }
 

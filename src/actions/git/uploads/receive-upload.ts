@@ -18,6 +18,9 @@ import { diskSpace, ensureDir, readTextIfThere, writeFileWhole } from '../../../
 import { FileUnpacker } from '../../../os/paths/file-stream.ts';
 import { sha256Of } from '../../../os/paths/project-entries.ts';
 import type { Sender } from './senders.ts';
+import { isRecord, textIn } from '../../../base/record.ts';
+import { relativePath } from '../../../base/absolute-path.ts';
+import { errorName } from '../../../os/libc.ts';
 
 /** How long a run waits for its command to connect again, or to send more. */
 const silenceMsMax = 60_000;
@@ -96,9 +99,7 @@ async function withFiles<T>(
   try {
     return await read(files);
   } catch (error) {
-    if (isAppError(error, 'DAEMON_UPLOAD_FAILED')) throw error;
-    // An error of the system has the file's path on this server.
-    throw uploadFailed(messageOf(error).replaceAll(`${dir}/`, ''));
+    throw isAppError(error, 'DAEMON_UPLOAD_FAILED') ? error : uploadFailed(reasonOf(error, dir));
   } finally {
     ended.removeEventListener('abort', giveUp);
     sender.deliver = undefined;
@@ -136,6 +137,14 @@ async function applyChange(
   for (const entry of written) await files.write(entry);
   await files.readEnd();
   return entries;
+}
+
+/** Describes an error of the system by the file's name in the project, instead of its path on this server. */
+function reasonOf(error: unknown, dir: string): string {
+  const path = isRecord(error) ? textIn(error, 'dest') || textIn(error, 'path') : '';
+  return path === ''
+    ? messageOf(error)
+    : `the server can't write ${relativePath(dir, path)}: ${errorName(error)}`;
 }
 
 function uploadFailed(reason: string, hint: string = 'run flotilla deploy again'): AppError {
