@@ -19,7 +19,7 @@ export const Remote = {
       execFileSync('git', args, { cwd: `${disks.dir}/srv/repo`, encoding: 'utf8' }).trim();
     const result = await work({
       tip: async () => git('rev-parse', 'HEAD'),
-      checkOut: async ({ dir }) => {
+      checkOut: async (_wanted, { dir }) => {
         git('checkout-index', '--all', `--prefix=${dir.slice(jail.length)}/`);
         return { commit: git('rev-parse', 'HEAD'), subject: 'A change' };
       },

@@ -23,7 +23,7 @@ export const Remote = {
         commits: new Map(Array.from(repository.branches, ([name, { id }]) => [name, id])),
         defaultBranch: 'main',
       }),
-      checkOut: async ({ dir }) => {
+      checkOut: async (_wanted, { dir }) => {
         const commit = newest();
         await clock.sleep(100, signal);
         if (repository.failuresLeft-- > 0) throw new FetchError(settings.url, 'returned error: 503');
