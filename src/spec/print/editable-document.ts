@@ -10,20 +10,19 @@ import { readYaml } from '../source/read-yaml.ts';
  */
 export function editableDocument(text: string, { merge = false } = {}): Document {
   // The loader has looked for repeated keys, which takes quadratic time here.
-  if (isLoadable(text)) return parseDocument(text, { merge, uniqueKeys: false, prettyErrors: false });
+  if (loadableDocuments(text) !== null)
+    return parseDocument(text, { merge, uniqueKeys: false, prettyErrors: false });
   const refused = new Document();
   refused.errors.push(new YAMLParseError([0, 0], 'IMPOSSIBLE', 'the loader refuses this file'));
   return refused;
 }
 
-function isLoadable(text: string): boolean {
-  const {
-    documents: [first],
-    diagnostics,
-  } = readYaml('', text);
-  if (diagnostics.some((one) => one.severity === 'error')) return false;
+/** The documents of a compose file as the loader parses them; null if it refuses their YAML. */
+export function loadableDocuments(text: string): Document[] | null {
+  const { documents, diagnostics } = readYaml('', text);
+  if (diagnostics.some((one) => one.severity === 'error')) return null;
   const origins = new Origins();
   const report = new Report(origins);
-  if (first !== undefined) buildModel({ ...first, origins, report });
-  return !report.hasErrors;
+  for (const one of documents) buildModel({ ...one, origins, report });
+  return report.hasErrors ? null : documents.map((one) => one.document);
 }

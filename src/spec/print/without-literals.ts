@@ -1,5 +1,6 @@
-import { type Document, isMap, isScalar, isSeq, visit } from 'yaml';
-import { editableDocument } from './editable-document.ts';
+import { type Document, isMap, isScalar, isSeq, type Scalar, visit } from 'yaml';
+import { loadableDocuments } from './editable-document.ts';
+import { resolvePlain } from '../source/scalar.ts';
 
 export type Isolated = {
   readonly text: string;
@@ -21,11 +22,12 @@ type Assignment = {
  * does what connects the services to a database that the file adds, because the copy gets its own.
  */
 export function withoutLiterals(text: string, known: readonly string[]): Isolated {
-  const document = editableDocument(text, { merge: true });
-  if (document.errors.length > 0) return { text, removed: [] };
-  const copy = expanded(document);
-  const all = assignmentsIn(copy);
-  const added = servicesIn(copy).filter((name) => copy.hasIn(['services', name, 'image']));
+  // The loader merges the documents of a file, and accepts YAML that the library alone refuses.
+  const copies = (loadableDocuments(text) ?? []).map(expanded);
+  const all = copies.flatMap(assignmentsIn);
+  const added = copies.flatMap((copy) =>
+    servicesIn(copy).filter((name) => copy.hasIn(['services', name, 'image'])),
+  );
   const used = added.filter((name) =>
     all.some((one) => one.service !== name && leadsTo(one.value, name)),
   );
@@ -37,9 +39,17 @@ export function withoutLiterals(text: string, known: readonly string[]): Isolate
   );
   for (const { name, replace } of literal) replace(known.includes(name) ? `\${${name}}` : null);
   return {
-    text: literal.length === 0 ? text : copy.toString({ lineWidth: 0, verifyAliasOrder: false }),
+    text: literal.length === 0 ? text : copies.map(printed).join(''),
     removed: [...new Set(literal.flatMap(({ name }) => (known.includes(name) ? [] : name)))].sort(),
   };
+}
+
+function printed(document: Document, index: number): string {
+  return document.toString({
+    lineWidth: 0,
+    verifyAliasOrder: false,
+    ...(index > 0 && { directives: true }),
+  });
 }
 
 /** Whether a value is empty, or consists of variables without a default. */
@@ -94,7 +104,7 @@ function entriesOf(node: unknown): [name: string, value: unknown, replace: Assig
   if (!isMap(node)) return [];
   return node.items.flatMap((pair) => {
     const key = isScalar(pair.key) ? pair.key.value : null;
-    if (typeof key === 'symbol' || key === '<<') return entriesOf(pair.value);
+    if (key === '<<') return entriesOf(pair.value);
     const replace = (value: string | null): void => {
       if (value === null) node.items = node.items.filter((one) => one !== pair);
       else pair.value = value;
@@ -106,7 +116,7 @@ function entriesOf(node: unknown): [name: string, value: unknown, replace: Assig
 function assignmentsOf(node: unknown): Omit<Assignment, 'service'>[] {
   if (!isSeq(node))
     return entriesOf(node).flatMap(([name, value, replace]) =>
-      isScalar(value) && value.value !== null && value.tag !== '!reset'
+      isScalar(value) && !isNull(value) && value.tag !== '!reset'
         ? [{ name, value: value.source ?? '', replace }]
         : [],
     );
@@ -119,4 +129,9 @@ function assignmentsOf(node: unknown): Omit<Assignment, 'service'>[] {
     };
     return { name, value: rest.join('='), replace };
   });
+}
+
+/** The loader's documents have each scalar as its text. */
+function isNull({ type, source = '' }: Scalar): boolean {
+  return type === 'PLAIN' && resolvePlain(source) === null;
 }
