@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { alternativesOf, onlyListedFields } from '../../src/actions/access/listed-fields.ts';
+import {
+  alternativesOf,
+  onlyListedFields,
+  responseShapeOf,
+} from '../../src/actions/access/listed-fields.ts';
 import { allRules } from '../../src/actions/access/rules/all.ts';
 import { viewerFields } from '../../src/actions/access/rules/viewer-fields.ts';
 import { listGitSources } from '../../src/api/git.ts';
@@ -26,9 +30,7 @@ function fieldsBelow(given) {
   });
 }
 
-const reached = forViewers.flatMap(({ operation }) =>
-  fieldsBelow({ name: operation.path, shape: operation.response.shape }),
-);
+const reached = forViewers.flatMap(({ operation }) => fieldsBelow(responseShapeOf(operation)));
 
 test('viewer-fields.ts decides about each field of what viewers can read, and about no other', () => {
   const declared = new Set(reached.flatMap(({ name, key }) => (key ? `${name}: ${key}` : [])));

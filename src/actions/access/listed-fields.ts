@@ -1,4 +1,6 @@
 import type { Operation } from '../../api/operation.ts';
+import { operations } from '../../api/operations.ts';
+import { assert } from '../../base/assert.ts';
 import { isRecord } from '../../base/record.ts';
 import type { Shape } from '../../base/shape.ts';
 import { projectShape, serviceShape } from '../../model/project-shape.ts';
@@ -11,12 +13,24 @@ export type ListedShape = { readonly name: string; readonly shape: Shape<unknown
 const openFields: Readonly<Record<string, Shape<unknown>>> = {
   'InspectedService.spec': serviceShape,
   'InspectedService.previousSpec': serviceShape,
-  '/v1/projects/{project}/revisions/{revision}.project': projectShape,
+  'inspectRevision.project': projectShape,
 };
 
+const operationNames = new Map(
+  Object.values(operations).flatMap((group) =>
+    Object.entries<Operation>(group).map(([name, one]) => [one, name]),
+  ),
+);
+
 /** Takes all fields out of a response that `viewerFields` doesn't list. */
-export function onlyListedFields({ path, response }: Operation, value: unknown): unknown {
-  return 'shape' in response ? listedIn(value, [{ name: path, shape: response.shape }]) : value;
+export function onlyListedFields(operation: Operation, value: unknown): unknown {
+  return listedIn(value, [responseShapeOf(operation)]);
+}
+
+export function responseShapeOf(operation: Operation): ListedShape {
+  const { response } = operation;
+  assert('shape' in response, 'viewers only get responses that have a shape');
+  return { name: operationNames.get(operation) ?? '', shape: response.shape };
 }
 
 /** The lists, maps, objects and single values that a shape allows. */

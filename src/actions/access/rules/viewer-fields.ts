@@ -1,42 +1,42 @@
 /*
  * The fields of responses that viewers get. Any other field is taken out, and a test fails until it is listed here.
  *
- * A row begins with the name of a shape, or with the path of an operation whose response has no name. `-field` is kept
+ * A row begins with the name of a shape, or of an operation whose response has no name. `-field` is kept
  * from viewers, and has to be optional. If a field can have a password, such as a command, a variable or a program's
  * output, either keep it from viewers, or let the operation's rule put `***` in its place.
  */
 const table = `
-/v1/certificates/root: certificate
-/v1/changes: nowMs kinds problem
-/v1/changes.problem: code message hint
-/v1/containers/{name}/counters: counters
-/v1/containers/{name}/counters.counters: timeMs cpu memory processes processesMax disks links
-/v1/containers/{name}/counters.counters.cpu: totalNs userNs kernelNs periods throttledPeriods throttledNs machineNs
+getInternalRoot: certificate
+watchChanges: nowMs kinds problem
+watchChanges.problem: code message hint
+readContainerCounters: counters
+readContainerCounters.counters: timeMs cpu memory processes processesMax disks links
+readContainerCounters.counters.cpu: totalNs userNs kernelNs periods throttledPeriods throttledNs machineNs
   count
-/v1/containers/{name}/counters.counters.disks: major minor readBytes writtenBytes
-/v1/containers/{name}/counters.counters.links: received sent
-/v1/containers/{name}/counters.counters.links.received: bytes packets errors dropped
-/v1/containers/{name}/counters.counters.links.sent: bytes packets errors dropped
-/v1/containers/{name}/counters.counters.memory: usedBytes limitBytes details
-/v1/containers/{name}/exit: exitCode
-/v1/containers/{name}/usage: cpuMs memoryBytes memoryLimitBytes network disk processes
-/v1/containers/{name}/usage.disk: readBytes writtenBytes
-/v1/containers/{name}/usage.network: receivedBytes sentBytes
-/v1/containers/{name}/watch: kind exitCode
-/v1/image-policies: policies exceptions
-/v1/ingress/routes: routes problems
-/v1/ingress/routes.problems: node code message hint
-/v1/projects/{project}/files/placing: isSupported
-/v1/projects/{project}/newer-images: service image isNewer problem
-/v1/projects/{project}/override: -text
-/v1/projects/{project}/revisions/{revision}: project
-/v1/service-details: services networks
-/v1/service-details.networks: id version createdMs updatedMs name labels isInternal isAttachable subnet gateway
-/v1/swarm/access: permission user
-/v1/swarm/access.user: name role projects
-/v1/swarm/ca: certificate isRotating nextNode
-/v1/swarm/settings: id version createdMs updatedMs settings certificate isRotating
-/v1/ui/links: url networkUrl expiresMs
+readContainerCounters.counters.disks: major minor readBytes writtenBytes
+readContainerCounters.counters.links: received sent
+readContainerCounters.counters.links.received: bytes packets errors dropped
+readContainerCounters.counters.links.sent: bytes packets errors dropped
+readContainerCounters.counters.memory: usedBytes limitBytes details
+waitForContainer: exitCode
+readContainerUsage: cpuMs memoryBytes memoryLimitBytes network disk processes
+readContainerUsage.disk: readBytes writtenBytes
+readContainerUsage.network: receivedBytes sentBytes
+watchContainer: kind exitCode
+listImagePolicies: policies exceptions
+listRoutes: routes problems
+listRoutes.problems: node code message hint
+inspectFilePlacing: isSupported
+findNewerImages: service image isNewer problem
+readOverride: -text
+inspectRevision: project
+describeServices: services networks
+describeServices.networks: id version createdMs updatedMs name labels isInternal isAttachable subnet gateway
+inspectAccess: permission user
+inspectAccess.user: name role projects
+getCa: certificate isRotating nextNode
+inspectSwarm: id version createdMs updatedMs settings certificate isRotating
+createUiLink: url networkUrl expiresMs
 AccessEntry: timeMs node client method host path protocol status sizeBytes durationMs end projectName serviceName
   containerName
 AppOptions: dir port buildCommand startCommand migrateCommand volumes databases
