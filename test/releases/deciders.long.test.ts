@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { generate } from '../../src/init/generate.ts';
 import { readRunningFile } from '../../src/init/running-file.ts';
-import { followedTagOfRun, followTags } from '../../src/model/git-followed-tag.ts';
+import { followedTagOfRun, followTags } from '../../src/actions/git/followed-tag.ts';
 import { chooseTag } from '../../src/model/git-tags.ts';
 import { builtRelease, skipWithout } from '../e2e/releases/release.ts';
 import { folderOf } from '../init/folder.ts';
@@ -112,7 +112,7 @@ const others = fc.constantFrom(
   { Dockerfile: 'FROM a\nCMD serve --port 9100' },
   { Dockerfile: 'FROM a\nEXPOSE 9200 80' },
 );
-const project = fc
+const project: fc.Arbitrary<Record<string, string | object>> = fc
   .tuple(fc.option(ofNode, { freq: 3 }), fc.option(ofPython, { freq: 2 }), others)
   .map((parts) => Object.assign({}, ...parts));
 
@@ -179,7 +179,7 @@ describe.for(['0.5.0', '0.6.0'])('the tag that %s has chosen', (version) => {
     fc.uniqueArray(tag, { maxLength: 6 }),
   );
   const firstLook = (pattern, tags, chosen) => {
-    const run = { commit: chosen, ...(version === '0.6.0' && { tag: chosen }) };
+    const run = { commit: chosen, tag: chosen };
     return followTags(followedTagOfRun(pattern, new Map(tags.map((one) => [one, one])), run), tags);
   };
 
@@ -195,14 +195,14 @@ describe.for(['0.5.0', '0.6.0'])('the tag that %s has chosen', (version) => {
     );
   });
 
-  test('yields to a tag that both versions prefer, also if that is pushed before the first poll', () => {
+  test('yields to a tag that all versions prefer, also if that is pushed before the first poll', () => {
     fc.assert(
       fc.property(repository, ([pattern, tags]) => {
         const [pushed, ...before] = tags;
         const chosen = released[version].tagOf(pattern, before);
         fc.pre(chosen !== undefined && chooseTag(pattern, before).newest === chosen);
         fc.pre(
-          released[version].tagOf(pattern, tags) === pushed &&
+          released['0.5.0'].tagOf(pattern, tags) === pushed &&
             chooseTag(pattern, tags).newest === pushed,
         );
         expect(followTags(firstLook(pattern, before, chosen), tags).tag).toBe(pushed);

@@ -5,7 +5,7 @@ import { ensureDir, removeTree } from '../../os/files.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Context, ManagerParts } from '../context.ts';
-import { lookAtTags } from './follow-tags.ts';
+import { lookAtTags } from './look-at-tags.ts';
 import { FetchError, gitFailed } from './git-program.ts';
 import { emptyCheckout } from './kept-checkout.ts';
 import type { StoredSource } from './records.ts';

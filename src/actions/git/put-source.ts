@@ -29,7 +29,7 @@ import { newWebhookSecret } from './webhooks.ts';
 import { editAppOptions } from '../revisions/app-options.ts';
 import { editVariables, type VariablesEdit } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
-import { followedTagRecords } from '../../model/git-followed-tag.ts';
+import { followedTagRecords } from './followed-tag.ts';
 
 const sourcesMax = 100;
 const settingsBytesMax = 256 * 1024;

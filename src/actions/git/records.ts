@@ -17,7 +17,7 @@ import { type Collection, collection } from '../../model/record.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import { changedOptionRecords } from '../../model/app-options.ts';
-import { followedTagRecords } from '../../model/git-followed-tag.ts';
+import { followedTagRecords } from './followed-tag.ts';
 
 /** `id` tells it from an earlier source with the same name. */
 export type StoredSource = {

@@ -1,6 +1,6 @@
 import { randomHexId } from '../../base/ids.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
-import type { TagCommits } from '../../model/git-followed-tag.ts';
+import type { TagCommits } from './followed-tag.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { run } from '../../os/spawn.ts';

@@ -11,8 +11,8 @@ import {
   runRecords,
 } from '../../model/git.ts';
 import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
-import { followedTagRecords } from '../../model/git-followed-tag.ts';
-import { lookAtTags } from './follow-tags.ts';
+import { followedTagRecords } from './followed-tag.ts';
+import { lookAtTags } from './look-at-tags.ts';
 import { PreviewWatcher } from './previews/preview-watcher.ts';
 import {
   requestRun,

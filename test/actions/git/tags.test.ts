@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { matchesName } from '../../../src/model/git-names.ts';
 import { chooseTag } from '../../../src/model/git-tags.ts';
 import { fc } from '../../property.ts';
-import { followedTagOfRun, followTags } from '../../../src/model/git-followed-tag.ts';
+import { followedTagOfRun, followTags } from '../../../src/actions/git/followed-tag.ts';
 
 const newestTag = (pattern, tags) => chooseTag(pattern, tags).newest;
 
@@ -90,7 +90,9 @@ test.for([
   ['v7', 'v7'],
 ])('if 0.5.0 has deployed v8-fix, the tags %s give %s', ([tags, expected]) => {
   const commits = new Map(Object.entries({ v7: 'a', 'v8-fix': 'b' }));
-  const first = followTags(followedTagOfRun('v*', commits, { commit: 'b' }), [...commits.keys()]);
+  const first = followTags(followedTagOfRun('v*', commits, { commit: 'b', tag: 'v8-fix' }), [
+    ...commits.keys(),
+  ]);
   expect(followTags(first, tags.split(' ')).tag).toBe(expected);
   expect(followTags(first, [...commits.keys()], 'v7').tag).toBe('v7');
 });

@@ -165,6 +165,18 @@ export function testPushesAfter([first, ...later]: readonly Release[], decisions
     },
   );
 
+  // The release's revision has no record of its inputs, so they have to come from its container.
+  test(
+    "a changed script takes effect in the first push after the release's revision",
+    slow,
+    async () => {
+      await ok(`compose -p generated rollback ${later.length + 1}`);
+      push('generated', packageWith('CURRENCY=NOK node till.js'));
+      await nextPoll('generated');
+      expect((await stateOf('generated')).page).toMatchObject({ currency: 'NOK' });
+    },
+  );
+
   test('a higher tag and a changed script take effect', slow, async () => {
     pushTag('v9');
     push('generated', packageWith('CURRENCY=CHF node till.js'));

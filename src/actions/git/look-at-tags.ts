@@ -1,7 +1,7 @@
 import { firstOf } from '../../base/units.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { lastOfBranch, runRecords } from '../../model/git.ts';
-import { followedTagOfRun, followedTagRecords, followTags } from '../../model/git-followed-tag.ts';
+import { followedTagOfRun, followedTagRecords, followTags } from './followed-tag.ts';
 import { chooseTag } from '../../model/git-tags.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { gitSourceIn, type StoredSource } from './records.ts';

@@ -1,8 +1,8 @@
-import { sha256Hex } from '../base/sha256.ts';
-import { object, optional, text } from '../base/shape.ts';
-import type { GitRun } from './git.ts';
-import { asksForPreReleases, chooseTag, higherTag } from './git-tags.ts';
-import { type Collection, collection } from './record.ts';
+import { sha256Hex } from '../../base/sha256.ts';
+import { object, optional, text } from '../../base/shape.ts';
+import type { GitRun } from '../../model/git.ts';
+import { asksForPreReleases, chooseTag, higherTag } from '../../model/git-tags.ts';
+import { type Collection, collection } from '../../model/record.ts';
 
 /** The tag that was chosen for a repository, and what it was chosen from. */
 export type FollowedTag = {
@@ -43,15 +43,14 @@ export function followedTagOfRun(
   commits: TagCommits,
   run: Pick<GitRun, 'tag' | 'tip' | 'commit'> | undefined,
 ): FollowedTag {
-  // Version 0.6.0 names the tag in its run, and would have taken any higher one that existed.
-  if (run?.tag !== undefined) return { pattern, tag: run.tag, seen: '' };
-  // Earlier versions took the last name that was no pre-release. Any tag that they would have preferred is new.
+  // Version 0.5.0 took the last name that was no pre-release, so it may have seen and passed over all others.
   const names = [...commits.keys()].sort(new Intl.Collator('en', { numeric: true }).compare);
   const ofRun = names.filter((one) => commits.get(one) === (run?.tip ?? run?.commit));
   const isSkipped = (name: string): boolean =>
     !asksForPreReleases(pattern) && /\d\.\d+(?:-|\.?[a-z])/i.test(name);
-  const tag = ofRun.findLast((one) => !isSkipped(one)) ?? ofRun.at(-1);
-  if (tag === undefined) return { pattern, seen: '' };
+  const tag = run?.tag ?? ofRun.findLast((one) => !isSkipped(one)) ?? ofRun.at(-1);
+  // Version 0.6.0 has today's rules, so all that they prefer is new.
+  if (tag === undefined || isSkipped(tag)) return { pattern, tag, seen: '' };
   const place = names.indexOf(tag);
   const seen = names.filter((one, at) => at <= place || isSkipped(one));
   return { pattern, tag, seen: digestsOf(seen) };
