@@ -3,10 +3,19 @@ import { cleanPath } from '../base/clean-path.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { processesOf } from './command.ts';
 import { projectsBelow } from './doubts.ts';
-import { nodeRecipe } from './node.ts';
+import { nodeProjectOf } from './node-project.ts';
+import { siteOf } from './node-site.ts';
+import { builtSiteRecipe, hasNodeServer, nodeRecipe } from './node.ts';
 import { dockerfileRecipe } from './own-dockerfile.ts';
 import { pythonRecipe } from './python.ts';
-import { type Folder, pathsIn, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import {
+  type Folder,
+  pathsIn,
+  type Recipe,
+  type RecipeOptions,
+  unknownProject,
+  unlessUnknownProject,
+} from './recipe.ts';
 import { htmlRecipe, pagesDirOf } from './static-site.ts';
 
 /** A file → the language that it shows. Such a project may have a package.json or an index.html for its assets. */
@@ -34,7 +43,7 @@ export function recipeOf(folder: Folder, options: RecipeOptions): Recipe {
     );
   // A project often has the files of another language for its tools, so one that can't be run doesn't end the search.
   let refusal: unknown;
-  for (const find of findersFor(folder, options)) {
+  for (const find of staysOnNode(folder, options) ? [nodeRecipe] : [pythonRecipe, nodeRecipe]) {
     try {
       const recipe = find(folder, options);
       if (recipe !== null) return recipe;
@@ -45,15 +54,31 @@ export function recipeOf(folder: Folder, options: RecipeOptions): Recipe {
   }
   const dir = refusal === undefined || hasOnlyTools(folder) ? pagesDirOf(folder) : undefined;
   if (dir === undefined) throw refusal ?? nothingKnown(folder, options);
+  return checkedHtmlRecipe(folder, dir, options);
+}
+
+/** The recipe of a project as a static site, even if it also has a server. null: no site is found. */
+export function recipeAsSite(folder: Folder, isBuilt: boolean, options: RecipeOptions): Recipe | null {
+  if (isBuilt) {
+    const project = nodeProjectOf(folder, options);
+    const site = project && siteOf(project);
+    return project && site && builtSiteRecipe(project, site, options);
+  }
+  const dir = pagesDirOf(folder);
+  return dir === undefined ? null : checkedHtmlRecipe(folder, dir, options);
+}
+
+function checkedHtmlRecipe(folder: Folder, dir: string, options: RecipeOptions): Recipe {
   return { ...htmlRecipe(dir, options), warnings: checkServerSources(folder, dir, options) };
 }
 
-/** Python comes first, unless the application runs on Node.js and nobody has named a command. */
-function findersFor(folder: Folder, { running, startCommand }: RecipeOptions): (typeof nodeRecipe)[] {
-  const isNamed = startCommand !== undefined || processesOf(folder).has('web');
-  return running?.runtime === 'node' && !isNamed
-    ? [nodeRecipe, pythonRecipe]
-    : [pythonRecipe, nodeRecipe];
+/** Whether the application runs on Node.js, still has such a server, and nobody has named another command. */
+function staysOnNode(folder: Folder, options: RecipeOptions): boolean {
+  const { running, startCommand } = options;
+  if (running?.runtime !== 'node' || startCommand !== undefined || processesOf(folder).has('web'))
+    return false;
+  const project = unlessUnknownProject(() => nodeProjectOf(folder, options));
+  return project !== null && hasNodeServer(project);
 }
 
 const serverFile = new RegExp(
@@ -84,7 +109,7 @@ function checkServerSources(folder: Folder, dir: string, options: RecipeOptions)
       `only ${dir}/ is served, and nothing runs ${found.slice(0, 3).join(', ')}; if that is a server, ${below}; ` +
         `to end this warning: ${options.suggest(`--dir ${shellWord(cleanPath(`${options.dir ?? '.'}/${dir}`))}`)}`,
     ];
-  if (!options.edition.refusesUnfit)
+  if (!options.edition.refusesUnsafeProjects)
     return [
       `every visitor can download the sources of a program (${served.slice(0, 3).join(', ')}); ${below}`,
     ];

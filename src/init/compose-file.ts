@@ -29,7 +29,7 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
     lines(
       sharedKeys(recipe, options),
       // What a migration writes in its own container has no visitor's data, and must not be offered for a volume.
-      edition.hasCare && `${keepDataKey}: ${name !== 'migrate'}`,
+      edition.hasKeepDataKey && `${keepDataKey}: ${name !== 'migrate'}`,
       recipe.startsByEntrypoint === true &&
         (name !== 'web' || startCommand !== undefined) &&
         'entrypoint: []',
@@ -70,10 +70,10 @@ export function composeFile(recipe: Recipe, parts: Parts, options: RecipeOptions
       : [
           fill('healthcheck.yaml', {
             test: listOf(['CMD', ...check]),
-            interval: edition.hasCare ? '10s' : '30s',
+            interval: edition.restartsUnhealthy ? '10s' : '30s',
           }),
         ]),
-    ...(edition.hasCare ? [fill('care.yaml')] : []),
+    ...(edition.restartsUnhealthy ? [fill('care.yaml')] : []),
     ...(options.isOneFile === true ? [] : databases).flatMap((one) => databaseFiles(one, clients)),
     ...(variables === '' ? [] : clients).map((one) =>
       fill('variables.yaml', { service: keyOf(one), variables }),

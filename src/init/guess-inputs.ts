@@ -1,12 +1,11 @@
-import { isAppError } from '../base/app-error.ts';
 import { sha256Hex } from '../base/sha256.ts';
 import { lineOf, portOfCommand, processesOf } from './command.ts';
 import { nodePortInputs } from './node-port.ts';
-import { type NodeProject, nodeProjectOf } from './node-project.ts';
+import { nodeProjectOf } from './node-project.ts';
 import { nodeStartInputs } from './node.ts';
 import { dockerfilePorts } from './own-dockerfile.ts';
-import { pythonStartInputs } from './python.ts';
-import type { Folder, RecipeOptions } from './recipe.ts';
+import { djangoDirOf, pythonStartInputs } from './python.ts';
+import { type Folder, type RecipeOptions, unlessUnknownProject } from './recipe.ts';
 import type { Guesses, GuessInputs } from './running-file.ts';
 
 /**
@@ -32,19 +31,15 @@ function ownInputsOf(
   if (runtime === 'own') return { port: dockerfilePorts(folder.text('Dockerfile') ?? '', options) };
   if (runtime === 'python')
     return { start: pythonStartInputs(folder, line, options), port: portOfCommand(line) };
-  const project = validNodeProject(folder, options);
+  const project = unlessUnknownProject(() => nodeProjectOf(folder, options));
   const start = project && nodeStartInputs(project, line);
   if (runtime === 'node') return { start, port: project && nodePortInputs(project, line, port) };
-  // A site has no command that names its program, so a new program at its top counts.
-  const programs = /^(?:.*\.py|requirements\.txt|pyproject\.toml|Pipfile|(?:server|app|index)\.js)$/;
-  return { start: [start, folder.names('.').filter((one) => programs.test(one))] };
-}
-
-function validNodeProject(folder: Folder, options: RecipeOptions): NodeProject | null {
-  try {
-    return nodeProjectOf(folder, options);
-  } catch (error) {
-    if (isAppError(error, 'CLI_UNKNOWN_PROJECT')) return null;
-    throw error;
-  }
+  // A site has no command that names its program, so any new program counts.
+  const ofPython = folder
+    .names('.')
+    .filter(
+      (one) =>
+        /^(?:.*\.py|requirements\.txt|pyproject\.toml|Pipfile)$/.test(one) && folder.text(one) !== null,
+    );
+  return { start: [start, ofPython, djangoDirOf(folder)] };
 }

@@ -1,13 +1,12 @@
-import { isAppError } from '../base/app-error.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { recipeOf } from './choose-recipe.ts';
+import { recipeAsSite, recipeOf } from './choose-recipe.ts';
 import { hasMisleadingFlags, lineOf } from './command.ts';
 import { startScriptIn } from './doubts.ts';
 import { inputsOf } from './guess-inputs.ts';
 import { nodeRecipe } from './node.ts';
 import { dockerfilePorts } from './own-dockerfile.ts';
 import { pythonRecipe } from './python.ts';
-import type { Folder, Recipe, RecipeOptions } from './recipe.ts';
+import { type Folder, type Recipe, type RecipeOptions, unlessUnknownProject } from './recipe.ts';
 import { type Guesses, type GuessInputs, readDockerfile, type RunningFile } from './running-file.ts';
 import { keptSiteRecipe } from './static-site.ts';
 import { firstEdition } from './editions.ts';
@@ -22,7 +21,7 @@ export function recipeKeeping(folder: Folder, running: RunningFile, options: Rec
     options.startCommand === undefined &&
     folder.text('Dockerfile') === null &&
     inputsOf(folder, running, options).start === inputs.start;
-  const guessed = unlessRefused(() => recipeOf(folder, options));
+  const guessed = unlessUnknownProject(() => recipeOf(folder, options));
   const make = (given: RecipeOptions): Recipe =>
     (keepsStart ? withRunningStart(folder, { running, guessed }, given) : null) ??
     recipeOf(folder, given);
@@ -80,22 +79,26 @@ function withRunningStart(
   { running, guessed }: { readonly running: RunningFile; readonly guessed: Recipe | null },
   options: RecipeOptions,
 ): Recipe | null {
-  const { runtime, command, dockerfile } = running;
+  const { runtime, command, dockerfile, isBuilt } = running;
   if (dockerfile === null) return null;
   if (runtime !== 'site') {
     const find = runtime === 'node' ? nodeRecipe : pythonRecipe;
-    return unlessRefused(() => find(folder, { ...options, keptCommand: command }));
+    return unlessUnknownProject(() => find(folder, { ...options, keptCommand: command }));
   }
   if (guessed?.workDir === null) return guessed;
-  return guessed === null && options.edition.refusesUnfit ? null : keptSiteRecipe(dockerfile);
+  if (guessed === null && options.edition.refusesUnsafeProjects) return null;
+  return (
+    recipeAsSite(folder, isBuilt, options) ??
+    (isBuilt && options.buildCommand === undefined ? keptSiteRecipe(dockerfile) : null)
+  );
 }
 
-/** Says what stays although a new application would get something else, and how to change it. */
+/** Says what stays although a new guess would give something else, and how to change it. */
 function differences(kept: Guesses, guessed: Guesses, { suggest, dir }: RecipeOptions): string[] {
   const [line, guessedLine] = [lineOf(kept.command), lineOf(guessed.command)];
   const startOf = (one: string): string => (one === '' ? 'a static site' : `\`${one}\``);
   const sentence = (present: string, other: string, flags: string): string =>
-    `As in the last deployment, web has ${present}. A new application would get ${other}. ` +
+    `As in the last deployment, web keeps ${present}. A new guess would give ${other}. ` +
     `To change to that: ${suggest(flags)}`;
   const anew = dir === undefined ? '--dir .' : "--dir ''";
   const toStart = guessedLine === '' ? anew : `--start-command ${shellWord(guessedLine)}`;
@@ -103,13 +106,4 @@ function differences(kept: Guesses, guessed: Guesses, { suggest, dir }: RecipeOp
   if (kept.port === guessed.port || guessed.port === null) return [];
   const port = kept.port === null ? 'no port' : `port ${kept.port}`;
   return [sentence(port, `port ${guessed.port}`, `--port ${guessed.port}`)];
-}
-
-function unlessRefused(find: () => Recipe | null): Recipe | null {
-  try {
-    return find();
-  } catch (error) {
-    if (isAppError(error, 'CLI_UNKNOWN_PROJECT')) return null;
-    throw error;
-  }
 }

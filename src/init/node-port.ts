@@ -7,6 +7,8 @@ type NamedPorts = {
   readonly ofCommand: number | null;
   readonly ofListen: number | null;
   readonly assigned: readonly number[];
+  /** That file reads PORT, so its own numbers are only defaults. */
+  readonly readsVariable: boolean;
 };
 
 /** Guesses the port of the server that `start` runs. */
@@ -15,24 +17,24 @@ export function nodePortOf(project: NodeProject, start: string): number {
   return ofCommand ?? ofListen ?? assigned[0] ?? 3000;
 }
 
-/** What the guess of `port` rests on. While a variable names that port, the other variables don't count. */
+/** What the guess of `port` rests on. Variables with other ports don't count, because they may be a database's. */
 export function nodePortInputs(
   project: NodeProject,
   start: string,
   port: number | null,
-): readonly number[] {
-  const { ofCommand, ofListen, assigned } = namedPorts(project, start);
-  const named = ofCommand ?? ofListen ?? assigned.find((one) => one === port);
-  return named === undefined ? assigned : [named];
+): number | boolean {
+  const { ofCommand, ofListen, assigned, readsVariable } = namedPorts(project, start);
+  return ofCommand ?? ofListen ?? assigned.find((one) => one === port) ?? readsVariable;
 }
 
 function namedPorts(project: NodeProject, start: string): NamedPorts {
   const lines = withCalledScripts(start, project);
   const source = startedSource(project, lines);
-  // A server that reads PORT listens where it is told to.
-  const text = /env(?:\.|\[['"])PORT\b/.test(source) ? '' : source;
+  const readsVariable = /env(?:\.|\[['"])PORT\b/.test(source);
+  const text = readsVariable ? '' : source.replace(/(?<!\S)\/\/.*/g, '');
   const assignments = text.matchAll(/\b(?:(?:http|app|server|web)_?)?port\s*[:=]\s*(\d+)/gi);
   return {
+    readsVariable,
     ofCommand: portOfCommand(lines),
     ofListen: portIn(/\.listen\(\s*(\d+)/.exec(text)?.[1]),
     assigned: [...assignments].flatMap(([, port]) => portIn(port) ?? []),

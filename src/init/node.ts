@@ -5,7 +5,14 @@ import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './doubt
 import { nodePortOf } from './node-port.ts';
 import { type NodeProject, nodeProjectOf, withCalledScripts } from './node-project.ts';
 import { siteOf } from './node-site.ts';
-import { type Folder, type Recipe, type RecipeOptions, sourcesIn, unknownProject } from './recipe.ts';
+import {
+  firstFile,
+  type Folder,
+  type Recipe,
+  type RecipeOptions,
+  sourcesIn,
+  unknownProject,
+} from './recipe.ts';
 import { siteRecipe } from './static-site.ts';
 import { buildStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
 import { fill, installLine, listOf } from './template.ts';
@@ -34,42 +41,72 @@ export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | nul
   if (
     own !== undefined &&
     unfit !== undefined &&
-    !options.edition.refusesUnfit &&
+    !options.edition.refusesUnsafeProjects &&
     (runsUnfit || hasNoOther)
   )
     return { ...serverRecipe(project, own, options), warnings: [`${unfit}; ${toName}`] };
   if (site !== null) {
     const hasServer =
       !isOnlySite && (other !== undefined || ['express', 'fastify', 'koa', 'hono'].some(project.has));
-    const recipe = siteRecipe({
-      title: `a static build into ${site.dir}/ (Node.js ${project.version}, ${project.packages.manager})`,
-      build: buildStage(project, null, options),
-      source: `--from=build ${project.workDir}/${site.dir}`,
-      isSinglePage: site.isSinglePage,
-    });
     const warnings = hasServer
       ? [`the project also seems to have a server, which is not started; ${toName}`]
       : [];
-    return { ...recipe, needsTop: project.workDir !== '/app', notes: project.packages.notes, warnings };
+    return { ...builtSiteRecipe(project, site, options), warnings };
   }
   if (other === undefined) throw noServer(project, unfit, options);
   const warnings = unfit === undefined ? [] : [`${unfit}, so \`${other}\` runs instead; ${toName}`];
   return { ...serverRecipe(project, other, options), warnings };
 }
 
-/** What the guess of the command `start` rests on: the text of its scripts, and what stands in for a missing script. */
+export function builtSiteRecipe(
+  project: NodeProject,
+  site: NonNullable<ReturnType<typeof siteOf>>,
+  options: RecipeOptions,
+): Recipe {
+  const recipe = siteRecipe({
+    title: `a static build into ${site.dir}/ (Node.js ${project.version}, ${project.packages.manager})`,
+    build: buildStage(project, null, options),
+    source: `--from=build ${project.workDir}/${site.dir}`,
+    isSinglePage: site.isSinglePage,
+  });
+  return { ...recipe, needsTop: project.workDir !== '/app', notes: project.packages.notes };
+}
+
+/**
+ * What the guess of the command `start` rests on: the text of its scripts, and what stands in for a missing script.
+ * A static site has no command.
+ */
 export function nodeStartInputs(project: NodeProject, start: string): unknown[] {
-  const { folder, manifest, scripts } = project;
-  const own = ownStartOf(project);
-  const lines = withCalledScripts(own ?? '', project);
+  const { folder, manifest, scripts, has } = project;
+  const lines = withCalledScripts(ownStartOf(project) ?? '', project);
   const builtServer = builtServerOf(project);
   const file = runsFile.exec(start)?.[1] ?? '';
-  const isFound = builtServer === undefined && !lines.includes(file);
+  const isFoundWithoutScript = builtServer === undefined && !lines.includes(file);
   return [
     lines,
-    isFound ? [textIn(manifest, 'main'), scripts['dev'], folder.text(file) !== null] : null,
-    runsFile.test(lines) ? null : [builtServer, siteOf(project)?.isSinglePage === false],
+    ['bun', 'deno'].filter((one) => lines.includes(one) && has(one)),
+    isFoundWithoutScript ? [textIn(manifest, 'main'), scripts['dev'], listens(folder, file)] : null,
+    runsFile.test(lines)
+      ? hasProgram(project, lines)
+      : [builtServer, siteOf(project)?.isSinglePage === false],
+    start === '' ? entryOf(project, lines) : null,
   ];
+}
+
+/** Whether the project has or builds a server that Node.js runs. */
+export function hasNodeServer(project: NodeProject): boolean {
+  const lines = withCalledScripts(ownStartOf(project) ?? '', project);
+  return hasProgram(project, lines) || (builtServerOf(project) ?? entryOf(project, lines)) !== undefined;
+}
+
+/** Whether these lines run a file that the project has, or may build. */
+function hasProgram({ folder, build }: NodeProject, lines: string): boolean {
+  const file = runsFile.exec(lines)?.[1];
+  return file !== undefined && (build ?? firstFile(folder, [file, `${file}.js`])) !== undefined;
+}
+
+function listens(folder: Folder, path: string): boolean {
+  return folder.text(path)?.includes('.listen(') === true;
 }
 
 const runsFile = /(?:^|\s)(?:node|tsx|ts-node)(?: -\S+)* ([\w./][\w./-]*)/m;
@@ -148,7 +185,7 @@ function builtServerOf({ has, folder, build }: NodeProject): string | undefined 
 function entryOf({ folder, manifest, scripts }: NodeProject, lines: string): string | undefined {
   const named = `${lines} ${scripts['dev'] ?? ''}`.split(/\s+/).flatMap((one) => [one, `${one}.js`]);
   const file = [...named, textIn(manifest, 'main'), 'server.js', 'app.js', 'index.js'].find(
-    (one) => /^(?:\.\/)?\w[\w/-]*(?:\.[cm]?js)?$/.test(one) && /\.listen\(/.test(folder.text(one) ?? ''),
+    (one) => /^(?:\.\/)?\w[\w/-]*(?:\.[cm]?js)?$/.test(one) && listens(folder, one),
   );
   return file && `node ${file}`;
 }

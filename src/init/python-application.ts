@@ -1,4 +1,4 @@
-import type { Folder } from './recipe.ts';
+import { firstFile, type Folder } from './recipe.ts';
 
 /** An application of WSGI or ASGI in the sources. `name`: its variable, or the factory that creates it. */
 export type PythonApplication = {
@@ -29,19 +29,19 @@ export function applicationIn(folder: Folder, packages: string): PythonApplicati
   return null;
 }
 
-/** How the file of `module` defines the application `name`: the class or function that it calls, or `def`. */
+/** The file that defines an application, with the function that it calls for that, or with its own factory. */
 export function definitionOf(
   folder: Folder,
   { module, name }: Pick<PythonApplication, 'module' | 'name'>,
-): string | null {
-  const path = module.replaceAll('.', '/');
-  const files = ['', 'src/'].flatMap((dir) => [`${dir}${path}.py`, `${dir}${path}/__init__.py`]);
-  const definition = new RegExp(
-    String.raw`^(?:(def) ${name}|${name}(?:: *\w+)? *= *(?:\w+\.)?(\w+))\(`,
-    'm',
+): unknown[] {
+  const base = module.replaceAll('.', '/');
+  const path = firstFile(
+    folder,
+    ['', 'src/'].flatMap((dir) => [`${dir}${base}.py`, `${dir}${base}/__init__.py`]),
   );
-  const found = definition.exec(files.map((one) => folder.text(one) ?? '').join('\n'));
-  return found?.[1] ?? found?.[2] ?? null;
+  const text = path === undefined ? '' : (folder.text(path) ?? '');
+  const call = new RegExp(String.raw`^${name}(?:: *\w+)? *= *(?:\w+\.)?(\w+)\(`, 'm').exec(text)?.[1];
+  return [path, call ?? createdIn(text)];
 }
 
 type Found = Omit<PythonApplication, 'module'> | null;

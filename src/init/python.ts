@@ -82,7 +82,7 @@ export function pythonStartInputs(folder: Folder, start: string, options: Recipe
   if (module === undefined || name === undefined) return [];
   // By convention, a project names its application in one of these files.
   const entries = ['wsgi.py', 'asgi.py'].filter((one) => folder.text(one) !== null);
-  return [definitionOf(folder, { module, name }), entries];
+  return [definitionOf(folder, { module, name }), entries, ownStartOf(folder, options).start];
 }
 
 function migratesAtStart({ edition, migrateCommand }: RecipeOptions): boolean {
@@ -90,7 +90,7 @@ function migratesAtStart({ edition, migrateCommand }: RecipeOptions): boolean {
 }
 
 /** The directory of manage.py with its slash; '' for the top. */
-function djangoDirOf(folder: Folder): string | undefined {
+export function djangoDirOf(folder: Folder): string | undefined {
   const dirs = ['', ...folder.names('.').flatMap((one) => (/^\w[\w-]*$/.test(one) ? `${one}/` : []))];
   return dirs.find((one) => folder.text(`${one}manage.py`)?.includes('DJANGO_SETTINGS_MODULE'));
 }
@@ -227,9 +227,9 @@ function ownStartOf(
   if (!isForDevelopment(line) && !(/\bflask\b/i.test(program) && /\bapp\.run\(/.test(program)))
     return { start: line, warnings: [] };
   const warning =
-    `the Procfile's \`${line}\` starts a server for development${edition.refusesUnfit ? ', so it is not used' : ''}; ` +
+    `the Procfile's \`${line}\` starts a server for development${edition.refusesUnsafeProjects ? ', so it is not used' : ''}; ` +
     `to name the command: ${suggest('--start-command COMMAND')}`;
-  return { start: edition.refusesUnfit ? undefined : line, warnings: [warning] };
+  return { start: edition.refusesUnsafeProjects ? undefined : line, warnings: [warning] };
 }
 
 function otherServer(folder: Folder, options: RecipeOptions): Server | null {
@@ -247,7 +247,9 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   if (/^(?:node|np[mx]|pnpm|yarn) /.test(options.startCommand ?? '')) return null;
   const own = ownStartOf(folder, options);
   const start =
-    (options.keptCommand && lineOf(options.keptCommand)) ?? own.start ?? (found && startOf(found));
+    (options.keptCommand && lineOf(options.keptCommand)) ??
+    own.start ??
+    (found && startOf(found, options));
   if (start === null)
     throw unknownProject(
       `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
@@ -268,8 +270,11 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
 }
 
 /** The line that serves an application. */
-function startOf({ module, name, isFactory, isAsync }: PythonApplication): string {
+function startOf(
+  { module, name, isFactory, isAsync }: PythonApplication,
+  { edition }: RecipeOptions,
+): string {
   const target = `${module}:${name}`;
   if (isAsync) return `${uvicorn} ${isFactory ? '--factory ' : ''}${target}`;
-  return `${gunicorn(oneProcess)} ${isFactory ? `'${target}()'` : target}`;
+  return `${gunicorn(edition.runsFlaskInOneProcess ? oneProcess : twoProcesses)} ${isFactory ? `'${target}()'` : target}`;
 }

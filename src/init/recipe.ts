@@ -1,4 +1,4 @@
-import { AppError } from '../base/app-error.ts';
+import { AppError, isAppError } from '../base/app-error.ts';
 import { derived } from '../base/derived.ts';
 import type { AppOptions } from '../model/app-options.ts';
 import { parseDotenv } from '../spec/dotenv/parse.ts';
@@ -181,4 +181,14 @@ export function firstFile(folder: Folder, paths: readonly string[]): string | un
 /** null: the text is no port. */
 export function portIn(text: string | undefined): number | null {
   return /^[1-9]\d{0,4}$/.test(text ?? '') && Number(text) <= 65_535 ? Number(text) : null;
+}
+
+/** The result of `find`; null if it refuses the project. */
+export function unlessUnknownProject<T>(find: () => T): T | null {
+  try {
+    return find();
+  } catch (error) {
+    if (isAppError(error, 'CLI_UNKNOWN_PROJECT')) return null;
+    throw error;
+  }
 }

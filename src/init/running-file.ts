@@ -21,6 +21,8 @@ export type RunningFile = Guesses & {
   readonly edition: Edition;
   /** null: the project has its own. */
   readonly dockerfile: string | null;
+  /** Whether the generated Dockerfile has a stage that builds the project. */
+  readonly isBuilt: boolean;
   /** Where the image has the application's sources. null: it may have none. */
   readonly sourceDir: string | null;
   /** null: a version before 0.7.0 has generated the file. */
@@ -50,15 +52,20 @@ export function readRunningFile(text: string): RunningFile {
 /** Reads the final stage of a generated Dockerfile. */
 export function readDockerfile(
   text: string | null,
-): Pick<RunningFile, 'runtime' | 'command' | 'sourceDir'> {
-  const stage = text === null ? undefined : parseDockerfile(text, 'Dockerfile').stages.at(-1);
-  if (stage === undefined) return { runtime: 'own', command: [], sourceDir: null };
-  const [image] = stage.from.base.text.split(':');
-  const { instructions } = stage;
+): Pick<RunningFile, 'runtime' | 'command' | 'sourceDir' | 'isBuilt'> {
+  const stages = text === null ? [] : parseDockerfile(text, 'Dockerfile').stages;
+  const last = stages.at(-1);
+  if (last === undefined) return { runtime: 'own', command: [], sourceDir: null, isBuilt: false };
+  const [image] = last.from.base.text.split(':');
+  const { instructions } = last;
+  const workDirs = instructions.flatMap((one) => (one.name === 'workdir' ? one.value.text : []));
+  const [copiedTo] = instructions.flatMap((one) =>
+    one.name === 'copy' && one.sources[0]?.text === '.' ? one.target.text : [],
+  );
   return {
     runtime: image === 'node' || image === 'python' ? image : 'site',
     command: instructions.flatMap((one) => (one.name === 'cmd' ? one.command.words : [])),
-    sourceDir:
-      instructions.flatMap((one) => (one.name === 'workdir' ? one.value.text : [])).at(-1) ?? null,
+    sourceDir: workDirs.at(-1) ?? copiedTo ?? null,
+    isBuilt: stages.length > 1,
   };
 }

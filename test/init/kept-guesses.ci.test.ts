@@ -98,6 +98,10 @@ test('an application of 0.5.0 that runs a script for development follows the cha
   ]);
 });
 
+const vite = (scripts) => ({
+  'package.json': { scripts: { build: 'vite build', ...scripts }, dependencies: { vite: '7' } },
+  'index.html': '',
+});
 const python = { 'requirements.txt': 'flask', 'main.py': 'app = Flask(1)' };
 
 test.for([
@@ -110,11 +114,70 @@ test.for([
   [{ 'index.html': '' }, { 'index.html': '', ...python }, /main:app/],
   [node('node main.js'), python, /main:app/],
   [python, node('node main.js'), /main.js/],
+  [
+    node('node main.js'),
+    { ...python, 'package.json': node('node main.js')['package.json'] },
+    /main:app/,
+  ],
+  [node('node main.js'), { ...python, ...vite({}) }, /main:app/],
+  [
+    { 'index.html': '' },
+    { 'index.html': '', 'back/manage.py': "'DJANGO_SETTINGS_MODULE', 'a.b'" },
+    /django/,
+  ],
+  [
+    { 'index.html': '', 'package.json': {} },
+    { 'index.html': '', 'package.json': { main: 'a.js' }, 'a.js': 'a.listen(1)' },
+    /a.js/,
+  ],
+  [
+    { 'package.json': {}, 'app.js': 'a.listen(1)' },
+    { 'package.json': {}, 'app.js': '', 'index.js': 'a.listen(1)' },
+    /index.js/,
+  ],
+  [node('node main.js', 'port = 81'), node('node main.js', 'port = 82 // not port = 81'), /on 82/],
+  [
+    node('node main.js', 'a.listen(b)'),
+    node('node main.js', 'db = {port: 5432}; a.listen(b)'),
+    /on 3000/,
+  ],
+  [
+    { ...python, 'main.py': 'def create_app():\n Flask(1)' },
+    { ...python, 'main.py': 'def create_app():\n FastAPI()' },
+    /uvicorn/,
+  ],
+  [
+    python,
+    { 'requirements.txt': '', 'src/main.py': 'from .a import b\napp = Flask(1)' },
+    /src.main:app/,
+  ],
+  [
+    { ...python, Procfile: 'web: python main.py', 'main.py': 'app = Flask(1)\napp.run()' },
+    { ...python, Procfile: 'web: python main.py' },
+    /^python main.py/,
+  ],
   [python, { ...python, 'main.py': 'app = FastAPI()' }, /uvicorn/],
   [python, { ...python, 'wsgi.py': 'site = Flask(1)' }, /wsgi:site/],
   [python, { ...python, 'app.py': 'tool = Flask(1)' }, /main:app/],
 ])('%j that becomes %j runs %s', async ([before, after, expected]) => {
   expect(resultOf(await run(after, { former: (await run(before)).compose }))).toMatch(expected);
+});
+
+const siteOf = (dockerfile_inline, keys = {}) =>
+  stringify({ services: { web: { build: { dockerfile_inline }, expose: ['8080'], ...keys } } });
+
+test('a site of 0.5.0 whose first push adds a server does not publish its sources', async () => {
+  const [former, inContainer] = [siteOf('FROM nginx\nCOPY . /srv/site'), { 'index.html': '' }];
+  expect(resultOf(await run({ ...inContainer, ...node('node main.js') }, { former, inContainer }))).toBe(
+    'node main.js on 3000',
+  );
+});
+
+test('a project that stays a site still gets its other changes', async () => {
+  const former = siteOf('FROM node\nFROM nginx', { 'x-keep-data': true });
+  const files = { ...vite({ start: 'node a.js --watch in' }), '.nvmrc': '22' };
+  const { web } = (await run(files, { former, buildCommand: 'make pages' })).services;
+  expect(web.build.dockerfile_inline).toMatch(/node:22[^]*make pages[^]*FROM nginx/);
 });
 
 test('a removed option and a new Dockerfile take effect', async () => {
@@ -136,9 +199,9 @@ test('the digests of inputs never change, because applications have stored them'
     lines.push((await run(files)).compose.split('\n').at(-2));
   expect(lines).toMatchInlineSnapshot(`
     [
-      "# inputs: start=ca7ca35db38a port=93f7ba1b322b",
-      "# inputs: start=01d51a05b487 port=3997012b7dc6",
-      "# inputs: start=901d8da46aaa port=3d9364225462",
+      "# inputs: start=f684621c1921 port=ac4f57edf8ff",
+      "# inputs: start=8bd796416b52 port=3997012b7dc6",
+      "# inputs: start=493a24421c09 port=3d9364225462",
       "# inputs: start=2cf7e24ed05f port=d0dd90dd63c8",
     ]
   `);

@@ -41,7 +41,7 @@ export async function run(
   let text = override;
   const client = {
     bytes: async function* (_, { path: wanted }) {
-      const content = folderOf(inContainer).text(wanted.replace('/app/', ''));
+      const content = folderOf(inContainer).text(wanted.replace(/^\/(?:app|srv\/site)\//, ''));
       if (content === null) throw new AppError({ code: 'ENGINE_PATH_MISSING', message: wanted });
       writeFileSync(join(cwd, '.copied'), content);
       yield execFileSync('tar', ['-c', '.copied'], { cwd });
