@@ -86,7 +86,7 @@ export function higherTag(
     const { newest = '' } = chooseTag(pattern, tags);
     return pushed.has(newest) ? newest : undefined;
   }
-  // Other rules have taken it for a version, so its numbers count: `v41.1` is below `v42-hotfix`.
+  // Version 0.5.0 has taken the chosen tag for a version, so its numbers count: `v41.1` is below `v42-hotfix`.
   const above = [...pushed]
     .map((one) => versionOf(pattern, one))
     .filter((one) => one.words === '' && compareVersions(one, present) > 0);

@@ -1,4 +1,5 @@
 import { sha256Hex } from '../../base/sha256.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { object, optional, text } from '../../base/shape.ts';
 import type { GitRun } from '../../model/git.ts';
 import { asksForPreReleases, chooseTag, higherTag } from '../../model/git-tags.ts';
@@ -9,6 +10,8 @@ export type FollowedTag = {
   readonly pattern: string;
   /** undefined: none has been chosen yet. */
   readonly tag?: string | undefined;
+  /** The highest release, if it was pushed after `tag` and has not replaced it. */
+  readonly heldBack?: string | undefined;
   /** A short digest of each tag that the repository had, with spaces between them. */
   readonly seen: string;
 };
@@ -16,7 +19,7 @@ export type FollowedTag = {
 /** By project. */
 export const followedTagRecords: Collection<FollowedTag> = collection(
   'git-followed-tags',
-  object({ pattern: text, tag: optional(text), seen: text }),
+  object({ pattern: text, tag: optional(text), heldBack: optional(text), seen: text }),
 );
 
 /** The name of each tag → its commit. */
@@ -34,7 +37,21 @@ export function followTags(before: FollowedTag, tags: readonly string[], ref?: s
     return { ...now, tag: newest };
   const seen = new Set(before.seen.split(' '));
   const pushed = new Set(tags.filter((one) => one !== tag && !seen.has(digestOf(one))));
-  return { ...now, tag: higherTag(pattern, { tags, pushed, chosen: tag }) ?? tag };
+  const higher = higherTag(pattern, { tags, pushed, chosen: tag });
+  if (higher !== undefined) return { ...now, tag: higher };
+  const isHeldBack = newest !== undefined && (pushed.has(newest) || before.heldBack === newest);
+  return { ...now, tag, ...(isHeldBack && { heldBack: newest }) };
+}
+
+/** Says that a tag stays in place of the highest release, and how to change that. */
+export function keptTagText(
+  project: string,
+  { tag, release }: Readonly<Record<'tag' | 'release', string>>,
+): string {
+  return (
+    `${tag} stays until a higher tag is pushed. To deploy the release ${release} instead: ` +
+    `flotilla git sync ${project} --ref ${shellWord(release)}`
+  );
 }
 
 /** Reconstructs the choice of a version before 0.7.0, which has stored none, from its last run. */
@@ -49,7 +66,7 @@ export function followedTagOfRun(
   const isSkipped = (name: string): boolean =>
     !asksForPreReleases(pattern) && /\d\.\d+(?:-|\.?[a-z])/i.test(name);
   const tag = run?.tag ?? ofRun.findLast((one) => !isSkipped(one)) ?? ofRun.at(-1);
-  // Version 0.6.0 has today's rules, so all that they prefer is new.
+  // Only 0.6.0 takes such a tag. It chose by today's rules, so any higher tag was pushed later.
   if (tag === undefined || isSkipped(tag)) return { pattern, tag, seen: '' };
   const place = names.indexOf(tag);
   const seen = names.filter((one, at) => at <= place || isSkipped(one));

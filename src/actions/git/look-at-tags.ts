@@ -1,7 +1,6 @@
 import { firstOf } from '../../base/units.ts';
-import { shellWord } from '../../base/shell-word.ts';
 import { lastOfBranch, runRecords } from '../../model/git.ts';
-import { followedTagOfRun, followedTagRecords, followTags } from './followed-tag.ts';
+import { followedTagOfRun, followedTagRecords, followTags, keptTagText } from './followed-tag.ts';
 import { chooseTag } from '../../model/git-tags.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { gitSourceIn, type StoredSource } from './records.ts';
@@ -64,10 +63,7 @@ function notesOf(
       `Passed over, as pre-releases or names without a version: ${firstOf(others, namedTagsMax)}. ` +
         'To deploy such a tag, give it to `flotilla git sync` with --ref',
     );
-  if (newest !== undefined && newest !== tag)
-    notes.push(
-      `${tag} stays until a higher tag is pushed. A new application would get ${newest}. ` +
-        `To change to that: flotilla git sync ${project} --ref ${shellWord(newest)}`,
-    );
+  if (tag !== undefined && newest !== undefined && newest !== tag)
+    notes.push(keptTagText(project, { tag, release: newest }));
   return notes;
 }

@@ -11,7 +11,7 @@ import {
   runRecords,
 } from '../../model/git.ts';
 import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
-import { followedTagRecords } from './followed-tag.ts';
+import { followedTagRecords, keptTagText } from './followed-tag.ts';
 import { lookAtTags } from './look-at-tags.ts';
 import { PreviewWatcher } from './previews/preview-watcher.ts';
 import {
@@ -119,7 +119,16 @@ export class GitRunner {
     const source = gitSourceOf(this.#parts.queries, project);
     if (source === null) return undefined;
     const key = keyOfSource(project, source);
-    return this.#problems.get(key)?.message ?? this.#previews?.problemOf(key);
+    const {
+      pattern,
+      tag = '',
+      heldBack,
+    } = this.#parts.queries.record(followedTagRecords, project)?.value ?? {};
+    const ofTags =
+      pattern === source.settings.tags
+        ? heldBack && keptTagText(project, { tag, release: heldBack })
+        : undefined;
+    return this.#problems.get(key)?.message ?? this.#previews?.problemOf(key) ?? ofTags;
   }
 
   statusProblemOf(project: string): string | undefined {

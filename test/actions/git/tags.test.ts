@@ -109,3 +109,22 @@ test('a chosen tag that still exists only yields to one that is new', () => {
     }),
   );
 });
+
+test('a release that the chosen tag holds back is remembered until it is deployed', () => {
+  const [before, after] = [
+    ['v1.0.0', 'v3-try'],
+    ['v1.0.0', 'v3-try', 'v1.1.0'],
+  ];
+  const first = followTags(
+    { ...followTags({ pattern: 'v*', seen: '' }, before), tag: 'v3-try' },
+    before,
+  );
+  const second = followTags(followTags(first, after), after);
+  expect(
+    [first, second, followTags(second, after, 'v1.1.0')].map((one) => [one.tag, one.heldBack]),
+  ).toEqual([
+    ['v3-try', undefined],
+    ['v3-try', 'v1.1.0'],
+    ['v1.1.0', undefined],
+  ]);
+});
