@@ -24,7 +24,7 @@ export type CliContext = {
    */
   readonly onInterrupt: (listener: () => void) => () => void;
   readonly stdin: NodeJS.ReadStream;
-  /** Absent: it was not. */
+  /** If this is absent, the command counts as typed. */
   readonly isStartedByScript?: () => boolean;
   /** It was called through a link named `docker` or `docker-compose`. */
   readonly isCalledDocker?: boolean;
