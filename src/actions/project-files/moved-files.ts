@@ -46,7 +46,7 @@ export async function compareAfterMoves(
   return { result: await compare(former), former };
 }
 
-/** Those of the entries that the path has as the project once had them, with their present digests. */
+/** The entries that no container has changed, with the digests that they have on the node. */
 async function untouchedFiles(
   { queries, node }: ManagerContext,
   { project, path, nodeId, entries, isLocal, signal }: Comparing,
@@ -70,7 +70,7 @@ async function untouchedFiles(
     if (present == null) return [];
     const found = { ...entry, digest: present.digest };
     // The shell's own file has all that containers wrote before the move.
-    const isOfShell = isLocal === true && leftMs !== Infinity && present.modifiedMs < leftMs;
+    const isOfShell = isLocal === true && leftMs !== Infinity && present.changedMs < leftMs;
     return isOfShell || elsewhere.some((facts) => facts[at]?.received === digestOf(found)) ? found : [];
   });
 }

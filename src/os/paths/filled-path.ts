@@ -32,6 +32,8 @@ import { type ProjectEntry, sha256OfFile } from './project-entries.ts';
 /** `digest` reads a file. A socket, a device and a file that is too large to have been sent have none. */
 export type FoundEntry = Pick<ProjectEntry, 'kind' | 'mode' | 'uid' | 'gid'> & {
   readonly modifiedMs: number;
+  /** When its content, name or mode was last changed. Unlike `modifiedMs`, no program can set this back. */
+  readonly changedMs: number;
   readonly sizeBytes: number;
   readonly digest: () => string;
 };
@@ -67,6 +69,7 @@ export class FilledPath {
       gid,
       sizeBytes: facts.size,
       modifiedMs: Math.floor(mtimeMs),
+      changedMs: Math.floor(facts.ctimeMs),
       digest: () => digest() ?? '',
     };
   }
