@@ -62,7 +62,11 @@ export async function findSentPaths(
 /** `received`: as `digestOf` writes it. */
 export type SentFileFacts = {
   readonly received: string | null;
-  readonly present: { readonly digest: string; readonly changedMs: number } | null;
+  readonly present: {
+    readonly digest: string;
+    readonly modifiedMs: number;
+    readonly changedMs: number;
+  } | null;
 };
 
 /** Says what the node has got for each entry of a writable path, and which file it has there now. */
@@ -84,7 +88,10 @@ export async function describeSentFiles(
     const found = place.entry(name);
     return {
       received: receipts.named.get(name)?.digest ?? null,
-      present: found?.kind === 'file' ? { digest: found.digest(), changedMs: found.changedMs } : null,
+      present:
+        found?.kind === 'file'
+          ? { digest: found.digest(), modifiedMs: found.modifiedMs, changedMs: found.changedMs }
+          : null,
     };
   });
 }

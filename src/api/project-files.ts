@@ -114,7 +114,7 @@ export const describeSentFilesOnNode = operation({
     listOf(
       object({
         received: nullable(text),
-        present: nullable(object({ digest: text, changedMs: number })),
+        present: nullable(object({ digest: text, modifiedMs: number, changedMs: number })),
       }),
     ),
   ),

@@ -13,6 +13,9 @@ import type { ManagerContext } from '../context.ts';
 import { whileUp } from '../images/node-images.ts';
 import { unlessRefused } from './in-place.ts';
 
+/** A move puts the files in their place just after it has been recorded. */
+const placingMsMax = 60_000;
+
 type Comparing = {
   readonly project: string;
   readonly path: string;
@@ -69,8 +72,10 @@ async function untouchedFiles(
     const present = here[at]?.present;
     if (present == null) return [];
     const found = { ...entry, digest: present.digest };
+    // `cp -p` and `mv` keep a file's old time of modification, so the time of its last change counts too.
+    const isOlder = present.modifiedMs < leftMs && present.changedMs < leftMs + placingMsMax;
     // The shell's own file has all that containers wrote before the move.
-    const isOfShell = isLocal === true && leftMs !== Infinity && present.changedMs < leftMs;
+    const isOfShell = isLocal === true && leftMs !== Infinity && isOlder;
     return isOfShell || elsewhere.some((facts) => facts[at]?.received === digestOf(found)) ? found : [];
   });
 }

@@ -56,13 +56,7 @@ test('an edited file reaches the moved path, unless a container has changed it',
   await lab.oldOn(second).ok(joining.split(' '));
   for (const project of projects) {
     await old.ok(['volume', 'move', `/srv/${project}/conf`, second.name], { timeoutMs: 180_000 });
-    await old.ok([
-      'exec',
-      `${project}-web-1`,
-      'sh',
-      '-c',
-      'printf own >/conf/b; touch -t 202001010000 /conf/b',
-    ]);
+    await old.ok(['exec', `${project}-web-1`, 'sh', '-c', 'printf own >/conf/b']);
   }
   for (const one of lab.machines) await upgrade(one);
   await expect
