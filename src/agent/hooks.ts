@@ -11,6 +11,7 @@ import { isUp } from '../model/container.ts';
 import { type ContainerSpec, hookLabel } from '../model/container-spec.ts';
 import type { Hook, PreStartHook } from '../model/project.ts';
 import { borrow } from './borrowed-mounts.ts';
+import { hideInProgram } from '../base/hide-secrets.ts';
 
 /** The hooks of a service. What they print is added to the log of its container. */
 export type HookContext = {
@@ -131,7 +132,11 @@ async function execute({ containers, assigned, signal }: HookContext, hook: Hook
   });
   const exitCode = await session.exitCode;
   signal.throwIfAborted();
-  return { exitCode, output: session.failure()?.message ?? output };
+  const failure = session.failure();
+  return {
+    exitCode,
+    output: failure === null ? output : hideInProgram(failure.message, hook.command?.[0] ?? ''),
+  };
 }
 
 async function runStep({ containers, signal }: HookContext, id: string): Promise<Outcome> {

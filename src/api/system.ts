@@ -77,6 +77,7 @@ export const info = operation({
           stateHash: text,
           repairs: integer,
           repaired: optional(mapOf(integer)),
+          isGuarding: optional(flag),
           silentNodes: optional(listOf(text)),
           narrowPaths: optional(listOf(object({ hostname: text, mtu: integer }))),
           portProblems: optional(listOf(object({ hostPort: integer, protocol: text, message: text }))),

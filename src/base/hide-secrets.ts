@@ -37,3 +37,13 @@ function hideInText(text: string): string {
       isSecretName(name) ? `${name}=${hidden}` : all,
     );
 }
+
+/**
+ * Hides what follows a space or `=` in the name of a program, wherever `text` quotes that name. Such a name is a line
+ * for a shell that was given as one word, as in `PGPASSWORD=secret`.
+ */
+export function hideInProgram(text: string, program: string): string {
+  const shown = program.replace(/([\s=]).+/s, '$1***');
+  const quoted = (one: string): string => JSON.stringify(one).slice(1, -1);
+  return text.replaceAll(quoted(program), () => quoted(shown)).replaceAll(program, () => shown);
+}

@@ -20,6 +20,8 @@ import { encodeOci } from './oci-resources.ts';
 import type { OciConfig } from './oci-types.ts';
 import type { Runtime } from './runtime.ts';
 import { filterAnnotation } from './seccomp/filter-cache.ts';
+import { hideInProgram } from '../../base/hide-secrets.ts';
+import { projectLabel } from '../../model/services/compose-labels.ts';
 
 const messageBytesMax = 64 * 1024;
 const launchMsMax = 60_000;
@@ -158,13 +160,17 @@ const missingProgram: readonly RegExp[] = [
  * for years.
  */
 function launchError(container: ManagedContainer, runtime: string, why: string): AppError {
-  const text = why.replace(/\s+/g, ' ').trim().slice(0, 600);
-  const command =
+  const program =
     container.spec.entrypoint?.[0] ??
     container.spec.command?.[0] ??
     container.state.image.config.entrypoint[0] ??
     container.state.image.config.cmd[0] ??
     '';
+  // The viewers of an application read this error.
+  const hide = (one: string): string =>
+    projectLabel in container.spec.labels ? hideInProgram(one, program) : one;
+  const command = hide(program);
+  const text = hide(why).replace(/\s+/g, ' ').trim().slice(0, 600);
   if (missingProgram.some((one) => one.test(text))) {
     return new AppError({
       code: 'ENGINE_COMMAND_NOT_FOUND',

@@ -8,6 +8,8 @@ import type { ServiceObject } from '../../../src/model/objects.ts';
 import { changeText } from '../../../src/model/services/field-change.ts';
 import type { Service } from '../../../src/model/project.ts';
 import { endCommand, ownerText } from '../../../src/model/standalone.ts';
+import { onlyListedFields } from '../../../src/actions/access/listed-fields.ts';
+import { inspectRevision } from '../../../src/api/sources.ts';
 
 const serviceWith = (value: string) =>
   ({
@@ -23,12 +25,13 @@ const serviceWith = (value: string) =>
   }) as unknown as Service;
 
 test('a viewer sees the names in a project, but no values', () => {
-  const shown = hideInProject({
+  const project = hideInProject({
     services: { environment: serviceWith('hunter2') },
     volumes: { data: { driver_opts: { o: 'password=hunter2' } } },
     configs: { settings: { content: 'hunter2' } },
     'x-common': { PASSWORD: 'hunter2' },
   });
+  const shown = onlyListedFields(inspectRevision, { project }).project;
   expect(JSON.stringify(shown)).not.toContain('hunter2');
   expect(shown.services.environment).toMatchObject({
     image: 'web:1',

@@ -7,6 +7,7 @@ import type { Operation } from '../../../src/api/operation.ts';
 import { operations } from '../../../src/api/operations.ts';
 import { createExec } from '../../../src/api/sessions.ts';
 import { AppError } from '../../../src/base/app-error.ts';
+import { parseStrict } from '../../../src/base/shape.ts';
 import { putRecord } from '../../../src/cluster/state/records.ts';
 import { backupRecords } from '../../../src/model/schedules/schedules.ts';
 import { sampleInput } from './sample-input.ts';
@@ -334,6 +335,19 @@ test.for(forViewers)('%s shows a viewer no value, and nothing of others', async 
     expectCovered(name, code, text);
   }
 });
+
+test.for(forViewers.filter(([, one]) => one.response.kind === 'message'))(
+  '%s has no field that its shape lacks, and that viewers would lose',
+  async ([name, operation]) => {
+    const { value } = await callAs(made, { user: root, actions }, operation, ownInput(name, operation));
+    const { problems = [] } = parseStrict(
+      operation.response.shape,
+      JSON.parse(JSON.stringify(value ?? null)),
+      '',
+    );
+    expect(problems.filter((one) => one.isNewKey)).toEqual([]);
+  },
+);
 
 test.for(callable)('%s gives a deployer no object of others', async ([name, operation]) => {
   const before = foreignObjects();

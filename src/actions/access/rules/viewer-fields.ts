@@ -146,7 +146,7 @@ NetworkOverlap: networkName projectName subnet isOfFile meets
 NodeInfo: Name NodeID ServerVersion OSType OperatingSystem OSVersion KernelVersion Architecture NCPU MemTotal
   Runtime Monitor CgroupVersion MissingControllers Rootless Driver DataRoot Containers ContainersRunning
   ContainersPaused ContainersStopped Images Projects Network HttpProxy HttpsProxy NoProxy MemoryUsage DaemonPid
-NodeInfo.Network: stateHash repairs repaired silentNodes narrowPaths portProblems
+NodeInfo.Network: stateHash repairs repaired isGuarding silentNodes narrowPaths portProblems
 NodeInfo.Network.narrowPaths: hostname mtu
 NodeInfo.Network.portProblems: hostPort protocol message
 NodeSummary: id version createdMs updatedMs hostname isSelf status lastContactMs isCopied availability role

@@ -3,11 +3,11 @@ import {
   alternativesOf,
   onlyListedFields,
   responseShapeOf,
-} from '../../src/actions/access/listed-fields.ts';
-import { allRules } from '../../src/actions/access/rules/all.ts';
-import { viewerFields } from '../../src/actions/access/rules/viewer-fields.ts';
-import { listGitSources } from '../../src/api/git.ts';
-import { inspectService } from '../../src/api/services.ts';
+} from '../../../src/actions/access/listed-fields.ts';
+import { allRules } from '../../../src/actions/access/rules/all.ts';
+import { viewerFields } from '../../../src/actions/access/rules/viewer-fields.ts';
+import { listGitSources } from '../../../src/api/git.ts';
+import { inspectService } from '../../../src/api/services.ts';
 
 const forViewers = allRules.filter(
   ({ role, operation }) => role === 'viewer' && operation.permission === 'read',
