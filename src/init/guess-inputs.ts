@@ -35,11 +35,12 @@ function ownInputsOf(
   const start = project && nodeStartInputs(project, line);
   if (runtime === 'node') return { start, port: project && nodePortInputs(project, line, port) };
   // A site has no command that names its program, so any new program counts.
-  const ofPython = folder
+  const programs = folder
     .names('.')
     .filter(
       (one) =>
-        /^(?:.*\.py|requirements\.txt|pyproject\.toml|Pipfile)$/.test(one) && folder.text(one) !== null,
+        /^(?:.*\.(?:py|php)|requirements\.txt|pyproject\.toml|Pipfile)$/.test(one) &&
+        folder.text(one) !== null,
     );
-  return { start: [start, ofPython, djangoDirOf(folder)] };
+  return { start: [start, programs, djangoDirOf(folder)] };
 }

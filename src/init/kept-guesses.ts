@@ -1,13 +1,19 @@
 import { shellWord } from '../base/shell-word.ts';
 import { recipeAsSite, recipeOf } from './choose-recipe.ts';
-import { hasMisleadingFlags, lineOf } from './command.ts';
-import { startScriptIn } from './doubts.ts';
+import { hasMisleadingFlags, lineOf, processesOf } from './command.ts';
 import { inputsOf } from './guess-inputs.ts';
-import { nodeRecipe } from './node.ts';
+import { nodeProjectOf, withCalledScripts } from './node-project.ts';
+import { nodeRecipe, ownStartOf } from './node.ts';
 import { dockerfilePorts } from './own-dockerfile.ts';
 import { pythonRecipe } from './python.ts';
 import { type Folder, type Recipe, type RecipeOptions, unlessUnknownProject } from './recipe.ts';
-import { type Guesses, type GuessInputs, readDockerfile, type RunningFile } from './running-file.ts';
+import {
+  changedInputs,
+  type Guesses,
+  type GuessInputs,
+  readDockerfile,
+  type RunningFile,
+} from './running-file.ts';
 import { keptSiteRecipe } from './static-site.ts';
 import { firstEdition } from './editions.ts';
 
@@ -45,32 +51,31 @@ export function guessesOf({ dockerfile, port }: Recipe): Guesses {
 }
 
 /** Stands in for inputs that are unknown. They count as unchanged, unless the guess can safely be repeated. */
-export function assumedInputs(
-  folder: Folder,
-  running: RunningFile,
-  options: RecipeOptions,
-): GuessInputs {
-  return hasSameRules(folder, running, options)
-    ? { start: '', port: '' }
-    : inputsOf(folder, running, options);
+function assumedInputs(folder: Folder, running: RunningFile, options: RecipeOptions): GuessInputs {
+  return hasSameRules(folder, running, options) ? changedInputs : inputsOf(folder, running, options);
 }
 
 /**
- * Whether the version that has generated an image without sources had today's rules for this project. Another result
- * then means that the project has changed.
+ * Whether the release that has generated a file without inputs had today's rules for this project. Another result then
+ * means that the project or its options have changed. NOTE: when you change a rule, say here which projects it
+ * concerns. test/releases/deciders.long.test.ts checks that.
  */
-function hasSameRules(
+export function hasSameRules(
   folder: Folder,
   { runtime, port, edition }: RunningFile,
   options: RecipeOptions,
 ): boolean {
-  // Version 0.6.0 took a server with a flag such as --watch for a tool, and could serve a site instead.
-  if (runtime === 'site')
-    return edition !== firstEdition && !hasMisleadingFlags(startScriptIn(folder, '.'));
-  if (runtime !== 'own') return false;
-  // Version 0.5.0 did not look for a port in CMD.
-  const { exposed } = dockerfilePorts(folder.text('Dockerfile') ?? '', options);
-  return edition !== firstEdition || port !== null || exposed.length > 0;
+  if (edition === firstEdition) {
+    // Version 0.5.0 only agrees about the ports that a project's own Dockerfile exposes.
+    if (runtime !== 'own') return false;
+    return port !== null || dockerfilePorts(folder.text('Dockerfile') ?? '', options).exposed.length > 0;
+  }
+  if (runtime === 'own') return true;
+  // Version 0.6.0 took a program with a flag such as --watch for a server for development.
+  const project = unlessUnknownProject(() => nodeProjectOf(folder, options));
+  const line =
+    options.startCommand ?? (project && ownStartOf(project)) ?? processesOf(folder).get('web') ?? '';
+  return !hasMisleadingFlags(withCalledScripts(line, project ?? { scripts: {} }));
 }
 
 /** null: the project can't be run in that way any more. */

@@ -1,4 +1,4 @@
-import { portOfCommand } from './command.ts';
+import { hasMisleadingFlags, portOfCommand } from './command.ts';
 import { type NodeProject, withCalledScripts } from './node-project.ts';
 import { firstFile, portIn } from './recipe.ts';
 
@@ -23,15 +23,23 @@ export function nodePortInputs(
   start: string,
   port: number | null,
 ): number | boolean {
-  const { ofCommand, ofListen, assigned, readsVariable } = namedPorts(project, start);
+  const { ofCommand, ofListen, assigned, readsVariable } = namedPorts(project, start, withoutComments);
   return ofCommand ?? ofListen ?? assigned.find((one) => one === port) ?? readsVariable;
 }
 
-function namedPorts(project: NodeProject, start: string): NamedPorts {
+function withoutComments(source: string): string {
+  return source.replace(/(?<!\S)\/\/.*/g, '');
+}
+
+function namedPorts(
+  project: NodeProject,
+  start: string,
+  clean = (source: string): string => source,
+): NamedPorts {
   const lines = withCalledScripts(start, project);
-  const source = startedSource(project, lines);
+  const source = clean(startedSource(project, lines));
   const readsVariable = /env(?:\.|\[['"])PORT\b/.test(source);
-  const text = readsVariable ? '' : source.replace(/(?<!\S)\/\/.*/g, '');
+  const text = readsVariable ? '' : source;
   const assignments = text.matchAll(/\b(?:(?:http|app|server|web)_?)?port\s*[:=]\s*(\d+)/gi);
   return {
     readsVariable,
@@ -43,8 +51,9 @@ function namedPorts(project: NodeProject, start: string): NamedPorts {
 
 /** The text of the file that the last command runs; '' if that is unknown. */
 function startedSource({ folder }: NodeProject, lines: string): string {
-  const named = /(?:node|tsx) (?:-\S+ )*([\w./][\w./-]*)(?: -[^\n;&|]*)?$/.exec(lines)?.[1];
-  if (named === undefined) return '';
+  const [, named, flags] = /(?:node|tsx) (?:-\S+ )*([\w./][\w./-]*)( -[^\n;&|]*)?$/.exec(lines) ?? [];
+  // Flags may name a configuration with another port, but those such as --watch don't.
+  if (named === undefined || (flags !== undefined && !hasMisleadingFlags(lines))) return '';
   const source = named.replace(/^(?:\.\/)?(?:dist|build)\/(.*?)(?:\.js)?$/, 'src/$1.ts');
   return folder.text(firstFile(folder, [named, `${named}.js`, source]) ?? named) ?? '';
 }

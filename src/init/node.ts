@@ -112,7 +112,7 @@ function listens(folder: Folder, path: string): boolean {
 const runsFile = /(?:^|\s)(?:node|tsx|ts-node)(?: -\S+)* ([\w./][\w./-]*)/m;
 
 /** The line with which the project starts itself. */
-function ownStartOf({ folder, scripts }: NodeProject): string | undefined {
+export function ownStartOf({ folder, scripts }: NodeProject): string | undefined {
   const web = processesOf(folder).get('web');
   const names =
     web === undefined

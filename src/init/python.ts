@@ -128,7 +128,10 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     ? ownStartOf(folder, options)
     : { start: options.startCommand, warnings: [] };
   // Relative paths in the settings begin at manage.py.
-  const enter = !followsDjangoLayout || dir === '' || own.start !== undefined ? '' : `env -C ${dir} `;
+  const startsThere = options.keptCommand
+    ? lineOf(options.keptCommand).includes(`env -C ${dir} `)
+    : own.start === undefined;
+  const enter = followsDjangoLayout && dir !== '' && startsThere ? `env -C ${dir} ` : '';
   const manage = enter === '' ? `python ${dir}manage.py` : `${enter}python manage.py`;
   const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
   const start =

@@ -16,6 +16,9 @@ export type Guesses = {
 /** A digest of what each guess was made from. `start` covers the runtime and the command. */
 export type GuessInputs = { readonly start: string; readonly port: string };
 
+/** These match no project, so all guesses are made again. */
+export const changedInputs: GuessInputs = { start: '', port: '' };
+
 /** The generated compose file that an application runs from. */
 export type RunningFile = Guesses & {
   readonly edition: Edition;

@@ -323,6 +323,8 @@ export type CommitJob = {
   readonly options?: AppOptions | undefined;
   /** The keys of the options that a person has changed since the upgrade to 0.7.0. */
   readonly changedOptions?: readonly string[] | undefined;
+  /** The generated file that the application had at its last `down`, in base64. */
+  readonly fileBeforeDown?: string | undefined;
   /** For a preview: the generated file that its application runs from, in base64. */
   readonly parentFile?: string | undefined;
   /** Whether the files come from `flotilla deploy`. */

@@ -17,12 +17,9 @@ const node = (start, source = 'a.listen(process.env.PORT)') => ({
 const resultOf = ({ services: { web } }) =>
   `${JSON.parse(/^CMD (.*)/m.exec(web.build.dockerfile_inline)[1]).join(' ')} on ${web.expose[0]}`;
 
-describe.for([
-  ['0.5.0', {}],
-  ['0.6.0', { 'x-keep-data': true }],
-])('an application of %s', ([, keys]) => {
+describe('an application of 0.5.0', () => {
   const sources = node('node setup.js && nodemon main.js', 'webPort = 81; port = 82; a.listen(port)');
-  const former = fileOf('node:24', ['sh', '-c', 'node setup.js && exec node main.js'], 82, keys);
+  const former = fileOf('node:24', ['sh', '-c', 'node setup.js && exec node main.js'], 82);
   const kept = 'sh -c node setup.js && exec node main.js on 82';
 
   describe.for(['first', 'second'])('at the %s push after the upgrade', (push) => {
@@ -45,7 +42,7 @@ describe.for([
       [{ 'requirements.txt': 'flask', 'tools/run.py': 'app = Flask(1)' }, kept],
       [{ 'main.js': 'port = 83; a.listen(port)' }, kept.replace('82', '83')],
       [{ 'main.js': 'port = 82; a.listen(84)' }, kept.replace('82', '84')],
-      [{ 'package.json': { scripts: { start: 'node main.js -q' } } }, 'node main.js -q on 82'],
+      [{ 'package.json': { scripts: { start: 'node ./main.js' } } }, 'node ./main.js on 82'],
       [{ Procfile: 'web: node main.js --port 85' }, 'node main.js --port 85 on 85'],
       [
         { ...node('node main.js'), 'requirements.txt': 'flask', 'run.py': 'app = Flask(1)' },
@@ -97,6 +94,22 @@ test('an application of 0.5.0 that runs a script for development follows the cha
     expect.stringContaining('for development'),
   ]);
 });
+
+test.for([
+  ['node main.js --watch in', 'node main.js --watch in', 'node main.js'],
+  ['node main.js --watch in', 'node main.js --watch out', 'node main.js --watch out'],
+  ['node main.js', 'node main.js -q', 'node main.js -q'],
+  // The running command came from an option, which was removed before the upgrade.
+  ['node other.js', 'node other.js', 'node other.js'],
+])(
+  'if 0.6.0 runs node main.js beside the script %s, the script %s gives %s',
+  async ([before, after, expected]) => {
+    const former = fileOf('node:24', ['node', 'main.js'], 3000, { 'x-keep-data': true });
+    expect(resultOf(await run(node(after), { former, inContainer: node(before) }))).toBe(
+      `${expected} on 3000`,
+    );
+  },
+);
 
 const vite = (scripts) => ({
   'package.json': { scripts: { build: 'vite build', ...scripts }, dependencies: { vite: '7' } },
@@ -171,6 +184,7 @@ test('a site of 0.5.0 whose first push adds a server does not publish its source
   expect(resultOf(await run({ ...inContainer, ...node('node main.js') }, { former, inContainer }))).toBe(
     'node main.js on 3000',
   );
+  await expect(run({ ...inContainer, 'mail.php': '' }, { former, inContainer })).rejects.toThrow('PHP');
 });
 
 test('a project that stays a site still gets its other changes', async () => {

@@ -77,7 +77,7 @@ const ofNode = fc.record(
       engines: some({ node: fc.constantFrom('22.3.0', '>=20') }),
     }),
     'server.js': joined(
-      ['', 'httpPort = 8100;'],
+      ['', 'httpPort = 8100;', '// port = 1\n'],
       ['', 'port = 3100;'],
       ['', 'a.listen(port)', 'a.listen(6100)', 'a.listen(process.env.PORT)'],
     ),
@@ -97,7 +97,7 @@ const ofPython = some({
   'src/main.py': fc.constant('from .db import a\napp = FastAPI()'),
   Procfile: joined(
     ['web: '],
-    ['python app.py', 'gunicorn -b :7100 app:app', 'npm start'],
+    ['python app.py', 'python app.py --reload', 'gunicorn -b :7100 app:app', 'npm start'],
     ['', '\nmail: python m.py'],
   ),
 });

@@ -11,6 +11,7 @@ import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
 import { changedOptionRecords } from '../../model/app-options.ts';
+import { generatedFileRecords } from './records.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
 const buildCpuShares = 128;
@@ -65,6 +66,7 @@ export function commitJobOf(
     override: overrideOf(queries, project),
     options: storedAppOptions(queries, project),
     changedOptions: queries.record(changedOptionRecords, parent ?? project)?.value,
+    fileBeforeDown: queries.record(generatedFileRecords, project)?.value,
     parentFile:
       parent === null
         ? undefined

@@ -43,6 +43,8 @@ export const uploadRecords: Collection<StoredSource> = collection('upload-source
 export const deliveryRecords: Collection<readonly string[]> = collection('git-deliveries', listOf(text));
 /** The IDs of the images that runs have built. */
 export const imageRecords: Collection<readonly string[]> = collection('git-images', listOf(text));
+/** The generated compose file, in base64, that an application had at its last `down`. */
+export const generatedFileRecords: Collection<string> = collection('generated-files', text);
 export const logRecords: Collection<string> = collection('git-logs', text);
 
 /** What the runs of an application deploy: its repository, or for a preview, a branch of its parent's repository. */
@@ -112,6 +114,7 @@ export function forgetRuns(table: RecordTable, project: string): void {
     uploadRecords,
     followedTagRecords,
     changedOptionRecords,
+    generatedFileRecords,
   ])
     table.remove(one, project);
 }

@@ -35,6 +35,7 @@ import { logOfPush, warningOfPushes } from './pushes.ts';
 import { dataRestoresOf } from '../revisions/data-restores.ts';
 import { deploymentDetails, summarizeRevisions } from '../../cluster/decide/rollback.ts';
 import { servicesToStart } from '../../cluster/decide/commands.ts';
+import { saveGeneratedFile } from '../git/last-generated-file.ts';
 
 export const projectActions: readonly Action[] = [
   managerAction(listProjects, async (context) =>
@@ -214,6 +215,7 @@ async function* down(
   const services = body.services ?? [];
   const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
   const anonymousVolumes = await protectedVolumesOf(context, projectName);
+  if (body.dryRun !== true) await saveGeneratedFile(context, projectName);
   const removal = follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({
       anonymousVolumes,

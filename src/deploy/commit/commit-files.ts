@@ -29,6 +29,7 @@ type Asking = {
   readonly client: Client<unknown>;
   readonly options?: AppOptions | undefined;
   readonly changedOptions?: readonly string[] | undefined;
+  readonly fileBeforeDown?: string | undefined;
   readonly parentFile?: string | undefined;
   readonly isUpload?: boolean | undefined;
 };
@@ -63,10 +64,12 @@ async function* findFiles(
   const project = source.projectName ?? asking.owner;
   const { revision } = await client.call(readRevision, { project });
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
-  const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
+  const ownFile = revision === null ? asking.fileBeforeDown : generatedFileOf(revision.source);
+  const firstFile = (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
+  const running = revision && (ownFile === undefined ? firstFile : generatedName);
   const generating = withGeneratedFile(
     source,
-    { project, client, changedOptions, parentFile, ownFile: generatedFileOf(revision?.source) },
+    { project, client, changedOptions, parentFile, ownFile },
     given,
   );
   if (asksToGenerate(source)) {

@@ -3,9 +3,9 @@ import { copyFromContainer, listContainers } from '../../api/containers.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { compileIgnore, isIgnored, readIgnoreFile } from '../../base/ignore.ts';
 import { inputsOf } from '../../init/guess-inputs.ts';
-import { assumedInputs } from '../../init/kept-guesses.ts';
+import { hasSameRules } from '../../init/kept-guesses.ts';
 import { type Folder, folderBelow, type RecipeOptions } from '../../init/recipe.ts';
-import type { GuessInputs, RunningFile } from '../../init/running-file.ts';
+import { changedInputs, type GuessInputs, type RunningFile } from '../../init/running-file.ts';
 import { entriesOfTar } from '../../os/tar-entries.ts';
 import { sourceBytesMax, sourceText } from '../source-folder.ts';
 
@@ -27,6 +27,8 @@ export async function formerInputs(
   application: RunningApplication,
   options: RecipeOptions,
 ): Promise<GuessInputs | null> {
+  const folder = folderBelow(options.top, options.dir);
+  if (hasSameRules(folder, running, options)) return changedInputs;
   const isChanged = (...keys: readonly string[]): boolean =>
     ['dir', ...keys].some((one) => application.changedOptions.includes(one));
   const found = await inputsInContainer(running, application, options).catch((error: unknown) => {
@@ -39,8 +41,7 @@ export async function formerInputs(
     ...(running.runtime === 'python' ? ['migrateCommand'] : []),
   );
   if (!hasOtherStart && !isChanged('port')) return found;
-  const { start, port } =
-    found ?? assumedInputs(folderBelow(options.top, options.dir), running, options);
+  const { start, port } = found ?? inputsOf(folder, running, options);
   return { start: hasOtherStart ? '' : start, port: isChanged('port') ? '' : port };
 }
 

@@ -3,7 +3,6 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import { isSecretName } from '../../base/hide-secrets.ts';
 import { isRecord, textIn, textMapIn } from '../../base/record.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
-import { firstEdition } from '../../init/editions.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import {
   dotenvIn,
@@ -15,7 +14,7 @@ import {
   recipeOptions,
   variablesReadIn,
 } from '../../init/recipe.ts';
-import { readRunningFile, type RunningFile } from '../../init/running-file.ts';
+import { changedInputs, readRunningFile, type RunningFile } from '../../init/running-file.ts';
 import { indented } from '../../init/template.ts';
 import { isNoFile, wantedDatabases } from '../../model/app-options.ts';
 import { generatedName } from '../../model/generated-keys.ts';
@@ -114,7 +113,7 @@ async function runningFile(last: LastFiles, options: RunOptions): Promise<Runnin
   const running = readRunningFile(decodeSaved(bytesFromBase64(content)));
   if (running.inputs !== null) return running;
   // A preview can't read its parent's sources, so it would miss a script that its branch has changed.
-  if (last.ownFile === undefined && running.edition !== firstEdition) return undefined;
+  if (last.ownFile === undefined) return { ...running, inputs: changedInputs };
   const inputs = await formerInputs(running, last, recipeOptions(options.top, { ...options, running }));
   return { ...running, inputs };
 }

@@ -110,7 +110,7 @@ test('production gets each release, by a webhook, and no other push', async () =
   const synced = await run('git sync shop');
   expect(synced.stdout + synced.stderr).toMatch(/Passed over.*: v2.0.0-rc1, vue3-migration/);
   expect(await versionOf('shop')).toBe('ten');
-  await expect.poll(() => ok('git ls')).toMatch(/tags v\*.* v1.10.0 +\w{12} +deployed *$/m);
+  await expect.poll(() => ok('git ls')).toMatch(/tags v\*.* v1.10.0 +\w{12} +(?:deployed|unchanged)$/m);
   await ok('git update shop --branch main');
   await untilVersion('shop', 'stray');
   await ok('git update shop --tags v* --poll 1s --no-webhook');

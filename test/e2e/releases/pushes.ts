@@ -177,6 +177,17 @@ export function testPushesAfter([first, ...later]: readonly Release[], decisions
     },
   );
 
+  test("the release's command and port also outlast `down`", slow, async () => {
+    await ok('git pause generated');
+    await ok(`compose -p generated rollback ${later.length + 1}`);
+    await ok('compose -p generated down');
+    push('generated', generatedFiles);
+    await ok('git resume generated');
+    await nextPoll('generated');
+    const { command, ports, page } = before['generated'];
+    expect(await stateOf('generated')).toMatchObject({ command, ports, page });
+  });
+
   test('a higher tag and a changed script take effect', slow, async () => {
     pushTag('v9');
     push('generated', packageWith('CURRENCY=CHF node till.js'));
