@@ -11,7 +11,6 @@ import { isUp } from '../model/container.ts';
 import { type ContainerSpec, hookLabel } from '../model/container-spec.ts';
 import type { Hook, PreStartHook } from '../model/project.ts';
 import { borrow } from './borrowed-mounts.ts';
-import { hideInProgram } from '../base/hide-secrets.ts';
 
 /** The hooks of a service. What they print is added to the log of its container. */
 export type HookContext = {
@@ -132,11 +131,7 @@ async function execute({ containers, assigned, signal }: HookContext, hook: Hook
   });
   const exitCode = await session.exitCode;
   signal.throwIfAborted();
-  const failure = session.failure();
-  return {
-    exitCode,
-    output: failure === null ? output : hideInProgram(failure.message, hook.command?.[0] ?? ''),
-  };
+  return { exitCode, output: session.failure()?.message ?? output };
 }
 
 async function runStep({ containers, signal }: HookContext, id: string): Promise<Outcome> {

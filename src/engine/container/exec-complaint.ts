@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { isRecord, parseJson, textOrNull } from '../../base/record.ts';
 import type { Backpressure } from '../../os/backpressure.ts';
 import { pathExistsSync, readTextSync } from '../../os/sync-files.ts';
+import { hideInProgram } from '../../base/hide-secrets.ts';
 
 /** The files of one exec: `pid` exists once the command is running, `log` contains the runtime's messages. */
 export type ExecFiles = { readonly process: string; readonly pid: string; readonly log: string };
@@ -114,7 +115,8 @@ function notRun(
     workingDir,
   }: { readonly container: string; readonly argv: readonly string[]; readonly workingDir: string },
 ): NotRun {
-  const command = JSON.stringify(argv[0] ?? '');
+  // The message about a hook or a health check reaches viewers.
+  const command = hideInProgram(JSON.stringify(argv[0] ?? ''), argv[0] ?? '');
   const isMissing = /not found|no such file or directory/i.test(words);
   if (/chdir/i.test(words)) {
     const problem = isMissing ? 'does not exist in it' : `can't be entered: ${words}`;
