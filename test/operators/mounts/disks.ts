@@ -52,6 +52,9 @@ export const receiveUnpacked: typeof receiving.receiveUnpacked = (dataDir, sendi
 export const packSentFiles: typeof sent.packSentFiles = (dataDir, wanted) =>
   onDisk(sent.packSentFiles(...placed(dataDir, wanted)));
 
+export const describeSentFiles: typeof sent.describeSentFiles = (dataDir, wanted) =>
+  onDisk(sent.describeSentFiles(...placed(dataDir, wanted)));
+
 export const findSentPaths: typeof sent.findSentPaths = async (dataDir, { project, paths }) => {
   const found: string[] = [];
   for (const path of paths) {
