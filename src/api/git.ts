@@ -81,8 +81,8 @@ export const gitSettings = named(
 export type GitSource = ValueOf<typeof gitSource>;
 const gitSource = named(
   'GitSource',
-  'A repository that deploys an application. `branch` "": the default one. `problem`: why polling fails. ' +
-    '`publicKey`: of a deploy key that was generated.',
+  'A repository that deploys an application. `branch` "": the default one. `problem`: why polling fails, ' +
+    'or why a new tag is not deployed. `publicKey`: of a deploy key that was generated.',
   object({
     project: text,
     url: text,
