@@ -2,6 +2,7 @@ import { shellWord } from '../base/shell-word.ts';
 import { recipeAsSite, recipeOf } from './choose-recipe.ts';
 import { hasMisleadingFlags, lineOf, processesOf } from './command.ts';
 import { inputsOf } from './guess-inputs.ts';
+import { nodePortInputs } from './node-port.ts';
 import { nodeProjectOf, withCalledScripts } from './node-project.ts';
 import { nodeRecipe, ownStartOf } from './node.ts';
 import { dockerfilePorts } from './own-dockerfile.ts';
@@ -51,12 +52,22 @@ export function guessesOf({ dockerfile, port }: Recipe): Guesses {
 }
 
 /** Stands in for inputs that are unknown. They count as unchanged, unless the guess can safely be repeated. */
-function assumedInputs(folder: Folder, running: RunningFile, options: RecipeOptions): GuessInputs {
-  return hasSameRules(folder, running, options) ? changedInputs : inputsOf(folder, running, options);
+export function assumedInputs(
+  folder: Folder,
+  running: RunningFile,
+  options: RecipeOptions,
+): GuessInputs {
+  const present = inputsOf(folder, running, options);
+  if (!hasSameRules(folder, running, options)) return present;
+  const { command, port } = running;
+  const project = unlessUnknownProject(() => nodeProjectOf(folder, options));
+  const isPortNamed =
+    project !== null && nodePortInputs(project, lineOf(command), port).every((one) => one === port);
+  return isPortNamed ? { ...changedInputs, port: present.port } : changedInputs;
 }
 
 /**
- * Whether the release that has generated a file without inputs had today's rules for this project. Another result then
+ * Whether today's rules guess the same for this project as the release that wrote its file. Another result then
  * means that the project or its options have changed. NOTE: when you change a rule, say here which projects it
  * concerns. test/releases/deciders.long.test.ts checks that.
  */

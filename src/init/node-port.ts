@@ -2,50 +2,56 @@ import { hasMisleadingFlags, portOfCommand } from './command.ts';
 import { type NodeProject, withCalledScripts } from './node-project.ts';
 import { firstFile, portIn } from './recipe.ts';
 
-/** The ports that a project names: in its command, in a call of `listen`, and in variables of the started file. */
+/** The ports that a source file names: in a call of `listen`, and in variables. */
 type NamedPorts = {
-  readonly ofCommand: number | null;
   readonly ofListen: number | null;
+  /** The value of the variable that `listen` gets. */
+  readonly ofArgument: number | null;
   readonly assigned: readonly number[];
-  /** That file reads PORT, so its own numbers are only defaults. */
+  /** The file reads PORT, so its own numbers are only defaults. */
   readonly readsVariable: boolean;
 };
 
 /** Guesses the port of the server that `start` runs. */
 export function nodePortOf(project: NodeProject, start: string): number {
-  const { ofCommand, ofListen, assigned } = namedPorts(project, start);
-  return ofCommand ?? ofListen ?? assigned[0] ?? 3000;
+  const lines = withCalledScripts(start, project);
+  const { ofListen, assigned } = portsIn(startedSource(project, lines));
+  return portOfCommand(lines) ?? ofListen ?? assigned[0] ?? 3000;
 }
 
-/** What the guess of `port` rests on. Variables with other ports don't count, because they may be a database's. */
+/**
+ * What the guess of `port` rests on, with and without the comments of the source. Variables with other ports only
+ * count if `listen` gets them, because they may be a database's.
+ */
 export function nodePortInputs(
   project: NodeProject,
   start: string,
   port: number | null,
-): number | boolean {
-  const { ofCommand, ofListen, assigned, readsVariable } = namedPorts(project, start, withoutComments);
-  return ofCommand ?? ofListen ?? assigned.find((one) => one === port) ?? readsVariable;
-}
-
-function withoutComments(source: string): string {
-  return source.replace(/(?<!\S)\/\/.*/g, '');
-}
-
-function namedPorts(
-  project: NodeProject,
-  start: string,
-  clean = (source: string): string => source,
-): NamedPorts {
+): (number | boolean)[] {
   const lines = withCalledScripts(start, project);
-  const source = clean(startedSource(project, lines));
+  const source = startedSource(project, lines);
+  return [source, source.replace(/(?<!\S)\/\/.*/g, '')].map((text) => {
+    const { ofListen, ofArgument, assigned, readsVariable } = portsIn(text);
+    return (
+      portOfCommand(lines) ??
+      ofListen ??
+      assigned.find((one) => one === port) ??
+      ofArgument ??
+      readsVariable
+    );
+  });
+}
+
+function portsIn(source: string): NamedPorts {
   const readsVariable = /env(?:\.|\[['"])PORT\b/.test(source);
   const text = readsVariable ? '' : source;
-  const assignments = text.matchAll(/\b(?:(?:http|app|server|web)_?)?port\s*[:=]\s*(\d+)/gi);
+  const assignments = [...text.matchAll(/\b((?:(?:http|app|server|web)_?)?port)\s*[:=]\s*(\d+)/gi)];
+  const argument = /\.listen\(\s*(\w+)\s*[,)]/.exec(text)?.[1];
   return {
     readsVariable,
-    ofCommand: portOfCommand(lines),
     ofListen: portIn(/\.listen\(\s*(\d+)/.exec(text)?.[1]),
-    assigned: [...assignments].flatMap(([, port]) => portIn(port) ?? []),
+    ofArgument: portIn(assignments.find(([all, name]) => name === argument && all.includes('='))?.[2]),
+    assigned: assignments.flatMap(([, , port]) => portIn(port) ?? []),
   };
 }
 

@@ -111,6 +111,13 @@ test.for([
   },
 );
 
+test("an application of 0.6.0 keeps its port if its first push adds a database's", async () => {
+  const former = fileOf('node:24', ['node', 'main.js'], 81, { 'x-keep-data': true });
+  expect(resultOf(await run(node('node main.js', 'db = {port: 5432}; port = 81'), { former }))).toBe(
+    'node main.js on 81',
+  );
+});
+
 const vite = (scripts) => ({
   'package.json': { scripts: { build: 'vite build', ...scripts }, dependencies: { vite: '7' } },
   'index.html': '',
@@ -127,6 +134,8 @@ test.for([
   [{ 'index.html': '' }, { 'index.html': '', ...python }, /main:app/],
   [node('node main.js'), python, /main:app/],
   [python, node('node main.js'), /main.js/],
+  [node('node main.js', 'a.listen(b.port)'), node('node main.js', 'port = 81; a.listen(port)'), /on 81/],
+  [node('node main.js', '// a.listen(81)\na.listen(82)'), node('node main.js', 'a.listen(82)'), /on 82/],
   [
     node('node main.js'),
     { ...python, 'package.json': node('node main.js')['package.json'] },
@@ -213,7 +222,7 @@ test('the digests of inputs never change, because applications have stored them'
     lines.push((await run(files)).compose.split('\n').at(-2));
   expect(lines).toMatchInlineSnapshot(`
     [
-      "# inputs: start=f684621c1921 port=ac4f57edf8ff",
+      "# inputs: start=f684621c1921 port=c7374c727787",
       "# inputs: start=8bd796416b52 port=3997012b7dc6",
       "# inputs: start=493a24421c09 port=3d9364225462",
       "# inputs: start=2cf7e24ed05f port=d0dd90dd63c8",

@@ -66,7 +66,7 @@ async function* findFiles(
   const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
   const ownFile = revision === null ? asking.fileBeforeDown : generatedFileOf(revision.source);
   const firstFile = (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
-  const running = revision && (ownFile === undefined ? firstFile : generatedName);
+  const running = ownFile === undefined ? revision && firstFile : generatedName;
   const generating = withGeneratedFile(
     source,
     { project, client, changedOptions, parentFile, ownFile },

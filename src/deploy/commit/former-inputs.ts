@@ -3,9 +3,9 @@ import { copyFromContainer, listContainers } from '../../api/containers.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { compileIgnore, isIgnored, readIgnoreFile } from '../../base/ignore.ts';
 import { inputsOf } from '../../init/guess-inputs.ts';
-import { hasSameRules } from '../../init/kept-guesses.ts';
+import { assumedInputs, hasSameRules } from '../../init/kept-guesses.ts';
 import { type Folder, folderBelow, type RecipeOptions } from '../../init/recipe.ts';
-import { changedInputs, type GuessInputs, type RunningFile } from '../../init/running-file.ts';
+import type { GuessInputs, RunningFile } from '../../init/running-file.ts';
 import { entriesOfTar } from '../../os/tar-entries.ts';
 import { sourceBytesMax, sourceText } from '../source-folder.ts';
 
@@ -28,7 +28,7 @@ export async function formerInputs(
   options: RecipeOptions,
 ): Promise<GuessInputs | null> {
   const folder = folderBelow(options.top, options.dir);
-  if (hasSameRules(folder, running, options)) return changedInputs;
+  if (hasSameRules(folder, running, options)) return assumedInputs(folder, running, options);
   const isChanged = (...keys: readonly string[]): boolean =>
     ['dir', ...keys].some((one) => application.changedOptions.includes(one));
   const found = await inputsInContainer(running, application, options).catch((error: unknown) => {

@@ -14,6 +14,7 @@ import {
   recipeOptions,
   variablesReadIn,
 } from '../../init/recipe.ts';
+import { assumedInputs } from '../../init/kept-guesses.ts';
 import { changedInputs, readRunningFile, type RunningFile } from '../../init/running-file.ts';
 import { indented } from '../../init/template.ts';
 import { isNoFile, wantedDatabases } from '../../model/app-options.ts';
@@ -112,10 +113,12 @@ async function runningFile(last: LastFiles, options: RunOptions): Promise<Runnin
   if (content === undefined) return undefined;
   const running = readRunningFile(decodeSaved(bytesFromBase64(content)));
   if (running.inputs !== null) return running;
-  // A preview can't read its parent's sources, so it would miss a script that its branch has changed.
-  if (last.ownFile === undefined) return { ...running, inputs: changedInputs };
-  const inputs = await formerInputs(running, last, recipeOptions(options.top, { ...options, running }));
-  return { ...running, inputs };
+  const complete = recipeOptions(options.top, { ...options, running });
+  if (last.ownFile !== undefined)
+    return { ...running, inputs: await formerInputs(running, last, complete) };
+  // A preview can't read its parent's sources. Its branch may have changed a script, so it only keeps the port.
+  const { port } = assumedInputs(folderBelow(options.top, options.dir), running, complete);
+  return { ...running, inputs: { ...changedInputs, port } };
 }
 
 /** The databases of an override file, as `--with` names them. */
