@@ -55,7 +55,8 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
       ...(edition.hasBuildVariables
         ? []
         : [
-            `As in version 0.5.0, its build gets no variables; to generate it by the present rules: ${options.suggest('--dir .')}`,
+            'As in version 0.5.0, its build gets no variables; ' +
+              `to generate it by the present rules: ${options.suggest('--dir .')}`,
           ]),
       ...(recipe.workDir === null ||
       options.volumes !== undefined ||

@@ -230,7 +230,8 @@ function ownStartOf(
   if (!isForDevelopment(line) && !(/\bflask\b/i.test(program) && /\bapp\.run\(/.test(program)))
     return { start: line, warnings: [] };
   const warning =
-    `the Procfile's \`${line}\` starts a server for development${edition.refusesUnsafeProjects ? ', so it is not used' : ''}; ` +
+    `the Procfile's \`${line}\` starts a server for development` +
+    `${edition.refusesUnsafeProjects ? ', so it is not used' : ''}; ` +
     `to name the command: ${suggest('--start-command COMMAND')}`;
   return { start: edition.refusesUnsafeProjects ? undefined : line, warnings: [warning] };
 }
@@ -279,5 +280,6 @@ function startOf(
 ): string {
   const target = `${module}:${name}`;
   if (isAsync) return `${uvicorn} ${isFactory ? '--factory ' : ''}${target}`;
-  return `${gunicorn(edition.runsFlaskInOneProcess ? oneProcess : twoProcesses)} ${isFactory ? `'${target}()'` : target}`;
+  const size = edition.runsFlaskInOneProcess ? oneProcess : twoProcesses;
+  return `${gunicorn(size)} ${isFactory ? `'${target}()'` : target}`;
 }

@@ -6,7 +6,7 @@ import { runRecords } from '../../model/git.ts';
 import type { ManagerContext } from '../context.ts';
 import { generatedFileRecords } from './records.ts';
 
-/** Saves an application's generated file before `down` removes its revisions, so that the next run keeps its guesses. */
+/** Saves the generated file before `down` removes the revisions, so that the next run keeps its guesses. */
 export async function saveGeneratedFile(
   { queries, records }: ManagerContext,
   project: string,

@@ -49,7 +49,7 @@ export async function makeJail(
   }
 }
 
-/** Creates /dev/null, which projects name as an empty file. It is a regular file, because the disk may forbid devices. */
+/** Creates /dev/null, which projects name as an empty file. It is a regular file, as the disk may forbid devices. */
 async function addNullFile(root: string): Promise<void> {
   await mkdir(`${root}/dev`, { recursive: true });
   await writeFile(`${root}/dev/null`, '');
