@@ -120,10 +120,10 @@ sim: node_modules  ## Simulate managers with fault injection: SEEDS=n [SEED=firs
 sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=first]; SEEDS=1 SEED=s replays a run with all its output
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/main.ts $(SEEDS) $(SEED)
 
-mounts-options = --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --steps="$(STEPS)" --files="$(FILES)"
+mounts-options = --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --steps="$(STEPS)" --files="$(FILES)" --stories="$(STORIES)" --shorten="$(SHORTEN)"
 
 .PHONY: sim-mounts
-sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir]
+sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [STORIES=team] [SHORTEN=1]
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/mounts/main.ts $(mounts-options)
 
 .PHONY: sim-deployments

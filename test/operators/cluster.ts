@@ -24,7 +24,8 @@ export class Cluster {
   /** Replaces some of a machine's transfers, if its files are real. */
   transfersOf?: (machine: Machine) => Partial<VolumeTransfers>;
   readonly #witness: Witness;
-  #machineCount = 0;
+  /** Numbers the machines. A second cluster in the same world begins at a higher one. */
+  machineCount = 0;
 
   constructor(world: World, witness: Witness) {
     this.world = world;
@@ -64,8 +65,7 @@ export class Cluster {
     return this.nodeOf(machine)?.availability === 'drain';
   }
 
-  begin(): Machine {
-    const machine = this.newMachine();
+  begin(machine: Machine = this.newMachine()): Machine {
     this.store.members.add(machine);
     this.store.leader = machine;
     this.start(machine);
@@ -114,8 +114,8 @@ export class Cluster {
   }
 
   newMachine(): Machine {
-    this.#machineCount += 1;
-    const machine = new Machine(this.#machineCount, this.world, {
+    this.machineCount += 1;
+    const machine = new Machine(this.machineCount, this.world, {
       registry: this.registry,
       witness: this.#witness,
     });

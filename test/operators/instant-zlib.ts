@@ -1,4 +1,5 @@
-import { gunzipSync, type ZlibOptions } from 'node:zlib';
+import { Transform } from 'node:stream';
+import { gunzipSync, gzipSync, type ZlibOptions } from 'node:zlib';
 import { callbackify } from 'node:util';
 
 export { constants, gunzipSync, gzipSync } from 'node:zlib';
@@ -7,3 +8,15 @@ export { constants, gunzipSync, gzipSync } from 'node:zlib';
 export const gunzip = callbackify(async (bytes: Uint8Array, options: ZlibOptions) =>
   gunzipSync(bytes, options),
 );
+
+export const createGzip = (): Transform => atEnd(gzipSync);
+export const createGunzip = (): Transform => atEnd(gunzipSync);
+
+/** A stream that converts all of its input at once. */
+function atEnd(convert: (bytes: Buffer) => Buffer): Transform {
+  const chunks: Buffer[] = [];
+  return new Transform({
+    transform: (chunk, _, done) => done(void chunks.push(chunk)),
+    flush: callbackify(async () => convert(Buffer.concat(chunks))),
+  });
+}

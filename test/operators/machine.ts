@@ -49,6 +49,8 @@ export class Machine {
   /** The daemon's process. */
   process: Process;
   readonly outage: Outage = { inUntilMs: 0, outUntilMs: 0 };
+  /** Replaces the commands of fake-exec.ts. */
+  exec?: Engine['containers']['exec'];
   bootCount = 1;
   /** Its kernel answers the pings of other nodes, from the first daemon of a boot on. */
   hasTunnels = false;
@@ -140,7 +142,7 @@ export class Machine {
           return slow(containers.stop, [5, 50, 1_000])(id, options);
         },
         remove: slow(containers.remove, [5, 30]),
-        exec: fakeExec(this, this.#world),
+        exec: this.exec ?? fakeExec(this, this.#world),
         renewLeases: (byId) => this.#renewLeases(byId),
         onEvent: (listener) => containers.onEvent((event) => process.handle(() => listener(event))),
       },

@@ -6,6 +6,8 @@ import type { Machines } from './machines.ts';
 import { stepNames, unfold } from './plot.ts';
 import { publicLayoutOf } from './public-layout.ts';
 import { Fault, Story } from './story.ts';
+import { kindOf, type OpenServers, playTeam, shorten } from './team/play.ts';
+import { allTurns, plotOf } from './team/plot.ts';
 
 /** `log`: the steps, of which the last one has the fault. */
 export type Verdict = { readonly log: readonly string[]; readonly fault: string | null };
@@ -16,6 +18,8 @@ export function readOptions() {
   return parseArgs({
     allowPositionals: true,
     options: {
+      stories: option,
+      shorten: option,
       seeds: option,
       seed: option,
       only: option,
@@ -58,19 +62,13 @@ export async function judgeAll(
   from?: string,
 ): Promise<never> {
   const { values } = readOptions();
-  const first = Number(values.seed || 1);
-  const count = Number(values.seeds || 1);
-  if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1)
-    throw new Error('SEED and SEEDS must be whole numbers');
+  if (values.stories !== '') throw new Error('STORIES must be team, or empty');
   const [only, steps] = [listed('ONLY', values.only, ways), listed('STEPS', values.steps, stepNames)];
   const results: boolean[] = [];
   const judge = async (title: string, seed: number, layout: Layout): Promise<void> => {
-    const { log, fault } = await play(await open(layout, seed), { seed, layout, steps });
-    results.push(fault === null);
-    console.log(`${fault === null ? 'ok' : 'FAILED'} ${title}: ${log.join('; ')}`);
-    if (fault !== null) console.log(fault.replaceAll(/^/gm, '    '));
+    results.push(report(title, await play(await open(layout, seed), { seed, layout, steps })));
   };
-  for (let seed = first; seed < first + count; seed += 1) {
+  for (const seed of seedsOf(values)) {
     if (values.files === '') await judge(`SEED=${seed}`, seed, layoutOf(seed, { only, from }));
     for (const name of values.files === '' ? [] : readdirSync(values.files)) {
       const layout = await publicLayoutOf(
@@ -81,6 +79,46 @@ export async function judgeAll(
       await judge(`${name} SEED=${seed}`, seed, layout);
     }
   }
+  return finish(results);
+}
+
+/** Plays the stories of teams, and then names a story for each kind of fault. */
+export async function judgeTeams(open: OpenServers): Promise<never> {
+  const { values } = readOptions();
+  if (values.only + values.files + values.from !== '')
+    throw new Error('STORIES=team takes none of ONLY, FILES and FROM');
+  const named = listed('STEPS', values.steps, allTurns);
+  const verdicts: (Verdict & { readonly seed: number })[] = [];
+  for (const seed of seedsOf(values)) {
+    verdicts.push({ seed, ...(await playTeam(open, seed, named ?? plotOf(seed))) });
+    report(`SEED=${seed}`, verdicts.at(-1));
+  }
+  for (const [kind, all] of Map.groupBy(verdicts, kindOf)) {
+    if (kind === undefined) continue;
+    const [{ seed, log }] = all.toSorted((a, b) => a.log.length - b.log.length);
+    const taken = log.map((line) => allTurns.find((one) => line.startsWith(one)));
+    const stillFails = async (fewer) => kindOf(await playTeam(open, seed, fewer)) === kind;
+    const turns = values.shorten === '' ? taken : await shorten(taken, stillFails);
+    console.log(`${all.length} × ${kind}: SEED=${seed} STEPS=${turns.join()}`);
+  }
+  return finish(verdicts.map((one) => one.fault === null));
+}
+
+function seedsOf({ seed, seeds }: Record<'seed' | 'seeds', string>): number[] {
+  const [first, length] = [Number(seed || 1), Number(seeds || 1)];
+  if (!Number.isInteger(first) || !Number.isInteger(length) || length < 1)
+    throw new Error('SEED and SEEDS must be whole numbers');
+  return Array.from({ length }, (_, index) => first + index);
+}
+
+/** Out: whether the story has passed. */
+function report(title: string, { log, fault }: Verdict): boolean {
+  console.log(`${fault === null ? 'ok' : 'FAILED'} ${title}: ${log.join('; ')}`);
+  if (fault !== null) console.log(fault.replaceAll(/^/gm, '    '));
+  return fault === null;
+}
+
+function finish(results: readonly boolean[]): never {
   const failed = results.filter((isOk) => !isOk).length;
   console.log(`${results.length - failed} passed, ${failed} failed`);
   process.exit(failed === 0 ? 0 : 1);

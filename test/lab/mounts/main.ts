@@ -3,8 +3,9 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { home } from '../../e2e/product/world.ts';
-import { judgeAll, readOptions } from './judge.ts';
+import { judgeAll, judgeTeams, readOptions } from './judge.ts';
 import { LabMachines } from './lab-machines.ts';
+import { LabServers } from './team/lab-servers.ts';
 
 const { values, positionals } = readOptions();
 if (values.release !== '' && values.from !== '') throw new Error('give either RELEASE or FROM');
@@ -22,4 +23,6 @@ const from = release?.isUpgraded
   ? /\d+\.\d+\.\d+/.exec(outputOf(release.program, '--version'))[0]
   : undefined;
 
-await judgeAll((layout) => LabMachines.open(layout, positionals[0] ?? null, release), from);
+if (values.stories === 'team')
+  await judgeTeams(() => LabServers.open(positionals[0] ?? null, release?.program));
+else await judgeAll((layout) => LabMachines.open(layout, positionals[0] ?? null, release), from);

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Engine } from '../../../src/engine/engine.ts';
 import type { Pipe } from '../../../src/os/programs/program-pipe.ts';
@@ -14,7 +14,13 @@ export * from '../fake-copies.ts';
 export { Generations, pathVolume } from './transfers.ts';
 
 export const backUp: typeof restic.backUp = async (own, source, tags) => {
-  if (!('dir' in source)) return restic.backUp(own, source, tags);
+  if (!('dir' in source)) {
+    const saved = await restic.backUp(own, source, tags);
+    const { text } = restic.repository.snapshots.find((one) => one.id === saved.id);
+    mkdirSync(join(disks.dir, 'restic', saved.id), { recursive: true });
+    writeFileSync(join(disks.dir, 'restic', saved.id, source.name), text);
+    return saved;
+  }
   const { name, dir } = source;
   const saved = await restic.backUp(own, { name, input: (async function* () {})() }, tags);
   copyExactly(pathHere(join(dir, name)), join(disks.dir, 'restic', saved.id, name));

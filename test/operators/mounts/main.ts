@@ -6,7 +6,19 @@ const ofPush = import.meta.resolve('./checkouts.ts');
 const ofBackups = import.meta.resolve('./backups.ts');
 const ofSteps = import.meta.resolve('./step-files.ts');
 
+const ofTerminal = import.meta.resolve('./team/terminal.ts');
+const ofTeams = [
+  [/\/src\/cli\/\S+ \S+\/(output-fd|ssh-transport|remote-client)\.ts$/, ofTerminal],
+  [/\/src\/cli\/daemon-client\.ts \S+\/http-client\.ts$/, ofTerminal],
+  [/\/src\/actions\/\S+ \S+\/source-process\.ts$/, import.meta.resolve('./team/jails.ts')],
+  [/\/src\/deploy\/\S+ \S+\/run-build\.ts$/, import.meta.resolve('./team/images.ts')],
+  [/\/file-stream\.ts node:zlib$/, import.meta.resolve('../instant-zlib.ts')],
+  [/\/src\/actions\/\S+ \S+\/tree-size\.ts$/, import.meta.resolve('./team/tree-size.ts')],
+] as const;
+const isOfTeams = process.argv.includes('--stories=team');
+
 await useStandIns([
+  ...(isOfTeams ? ofTeams : []),
   [/\/ingress\/actions\.ts \.\/own-proxy\.ts$/, import.meta.resolve('./proxy.ts')],
   [
     /\/src\/actions\/\S+ \S+\/(programs\/restic|still-copies|generations|volume\/path-volumes)\.ts$/,
@@ -27,7 +39,10 @@ await useStandIns([
   [/\/receive-files\.ts \S+\/sync-files\.ts$/, null],
   [/\/path-entries\.ts$/, null],
 ]);
-const { judgeAll } = await import('../../lab/mounts/judge.ts');
+const { judgeAll, judgeTeams } = await import('../../lab/mounts/judge.ts');
 const { SimulatedMachines } = await import('./simulated-machines.ts');
 
-await judgeAll((layout, seed) => SimulatedMachines.open(layout, seed));
+if (isOfTeams) {
+  const { SimulatedServers } = await import('./team/simulated-servers.ts');
+  await judgeTeams((seed) => SimulatedServers.open(seed));
+} else await judgeAll((layout, seed) => SimulatedMachines.open(layout, seed));

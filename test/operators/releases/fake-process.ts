@@ -19,6 +19,10 @@ export function serveSourceProcesses(cluster: Cluster, machine: Machine, dispatc
   sockets.set(machine, { cluster, dispatch });
 }
 
+export function dispatchOn(machine: Machine): Dispatch {
+  return sockets.get(machine).dispatch;
+}
+
 /** A client on a machine. Without a token, it calls the leader, as the machine's daemon would. */
 export function clientOn(machine: Machine, signal: AbortSignal, token?: string): Client<unknown> {
   const { process, nodeId } = machine;

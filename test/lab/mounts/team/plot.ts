@@ -1,0 +1,89 @@
+import { parseDocument } from 'yaml';
+import { pickerOf } from '../layout.ts';
+import { type Role, roles, type User } from './cast.ts';
+import * as database from './database-steps.ts';
+import * as everyday from './everyday-steps.ts';
+import type { TeamStory } from './story.ts';
+
+type Step = {
+  readonly take: (story: TeamStory, user: User) => Promise<unknown>;
+  /** Unless all of these hold, the step is left out. */
+  readonly needs?: readonly ((user: User) => boolean)[];
+  /** The user has changed neither a file nor a setting. */
+  readonly isUnchanged?: boolean;
+  /** The user means an application that doesn't exist yet. */
+  readonly meansAnother?: boolean;
+};
+
+const isOnLaptop = (user: User): boolean => !everyday.isOnServer(user);
+const isAdded = ({ app }: User): boolean => app.traits.database === 'added';
+const isOwn = (user: User): boolean => !isAdded(user);
+const canApply = ({ app }: User): boolean => app.model.isApplyHarmless;
+const canDeploy = ({ app }: User): boolean => app.model.isDeployHarmless;
+const twice = { deploy: { replicas: 2 } };
+
+export const steps: Readonly<Record<string, Step>> = {
+  deploy: { take: everyday.deploy, isUnchanged: true },
+  apply: { take: everyday.apply, isUnchanged: true },
+  edit: { take: (story, user) => everyday.deploy(story, user, { version: story.word('v') }) },
+  'edit-file': { take: (story, user) => everyday.deploy(story, user, { mounted: story.word('m') }) },
+  rollback: { take: everyday.rollBack },
+  key: { take: everyday.newKey },
+  variable: { take: everyday.requireVariable, needs: [isOnLaptop, canDeploy] },
+  domain: { take: everyday.addDomain, needs: [canApply] },
+  override: {
+    take: (story, user) =>
+      everyday.editOverride(story, user, (text) => {
+        const file = parseDocument(text);
+        file.setIn(['services', user.app.names.web, 'labels', 'note'], story.word('note'));
+        return file.toString();
+      }),
+    needs: [canApply],
+  },
+  hint: { take: everyday.followHint, needs: [canApply] },
+  'named-file': { take: everyday.deployNamedFile, needs: [isOnLaptop, canDeploy], meansAnother: true },
+  namesake: { take: everyday.deployNamesake, needs: [isOnLaptop], meansAnother: true },
+  exec: { take: database.insertRow },
+  password: { take: database.changePassword, needs: [canApply] },
+  'wrong-password': { take: database.storeWrongPassword, needs: [canApply] },
+  upgrade: { take: (story, user) => database.moveRows(story, user, { major: 18 }), needs: [canApply] },
+  'new-volume': {
+    take: (story, user) => database.moveRows(story, user, { version: story.word('v') }),
+    needs: [canApply],
+  },
+  mistype: { take: database.mistypeVolume, needs: [isOwn, canDeploy] },
+  sidecars: {
+    take: (story, user) => everyday.deploy(story, user, { hasSidecars: true }),
+    needs: [isOwn],
+  },
+  replicas: { take: (story, user) => database.tryKeys(story, user, twice), needs: [isOwn] },
+  clash: {
+    take: (story, user) => database.tryKeys(story, user, { image: 'busybox:latest', ...twice }),
+    needs: [isAdded],
+  },
+  twin: { take: database.startTwin, needs: [everyday.isOnServer, canDeploy], meansAnother: true },
+  backup: { take: database.backUp, needs: [canApply, ({ app }) => app.host === 'prod'] },
+  restore: { take: database.restore, needs: [({ app }) => app.model.backup !== undefined] },
+};
+
+/** A step and who takes it, as `edit@owner`. */
+export type Turn = `${string}@${Role}`;
+
+export const allTurns: readonly Turn[] = Object.keys(steps).flatMap((name) =>
+  roles.map((role): Turn => `${name}@${role}`),
+);
+
+/** A story keeps to a few kinds of steps, and mostly to one user, so that its steps meet each other. */
+export function plotOf(seed: number): Turn[] {
+  const pick = pickerOf(seed);
+  const [main, second] = [pick<Role>('owner', 'owner', 'admin', ...roles), pick(...roles)];
+  const wayBack = pick('rollback', 'restore');
+  const kinds = [wayBack, 'edit', ...Array.from({ length: 4 }, () => pick(...Object.keys(steps)))];
+  return [
+    `deploy@${second}`,
+    `${wayBack === 'restore' ? 'backup' : 'edit'}@${main}`,
+    ...Array.from({ length: 5 }, (): Turn => `${pick(...kinds)}@${pick(main, main, main, second)}`),
+    `${wayBack}@${main}`,
+    `${pick('deploy', 'deploy', 'apply', 'hint')}@${main}`,
+  ];
+}

@@ -1,0 +1,34 @@
+import type { Client } from '../../../../src/api/client.ts';
+import type { Outcome } from '../machines.ts';
+
+/** Two servers that know nothing of each other, and the daemon of the users' own machine. */
+export const hosts = ['prod', 'staging', 'laptop'] as const;
+export type Host = (typeof hosts)[number];
+
+/** Where a user types. `home` has the user's contexts and links. */
+export type Shell = { readonly host: Host; readonly home: string; readonly dir: string };
+
+export type Typed = Outcome & { readonly stdout: string };
+
+/** A running container. `process` changes with each start. `files`: the mount that its PostgreSQL server uses. */
+export type Running = {
+  readonly id: string;
+  readonly application: string;
+  readonly service: string;
+  readonly process: string;
+  readonly files: string | null;
+};
+
+/** The machines of a team, with real containers or simulated. `ssh://NAME.test` leads to a server. */
+export type Servers = {
+  /** A directory for users' files, which this process and that machine see at the same path. */
+  readonly dirOn: (host: Host) => string;
+  readonly backupUrl: string;
+  /** Runs `flotilla` without a terminal. */
+  readonly type: (shell: Shell, args: readonly string[], input?: string) => Promise<Typed>;
+  readonly call: <T>(host: Host, work: (client: Client<unknown>) => Promise<T>) => Promise<T>;
+  readonly running: (host: Host) => Promise<Running[]>;
+  readonly exec: (host: Host, id: string, argv: readonly string[]) => Promise<Outcome>;
+  readonly wait: (ms: number) => Promise<void>;
+  readonly close: () => Promise<void>;
+};

@@ -1,0 +1,142 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type Application, castOf, type Role, type User } from './cast.ts';
+import { hintsIn } from './hints.ts';
+import type { Breach } from './model.ts';
+import { filesOf, type Names } from './project.ts';
+import { type Host, hosts, type Running, type Servers, type Typed } from './servers.ts';
+import { visit } from './visit.ts';
+
+/** It ends the story. */
+export class BrokenLaw extends Error {
+  readonly breach: Breach;
+
+  constructor(breach: Breach) {
+    super(breach.what);
+    this.breach = breach;
+  }
+}
+
+type Typing = { readonly isHarmless?: boolean; readonly input?: string };
+
+/** What a team types, and the laws that hold meanwhile. */
+export class TeamStory {
+  readonly servers: Servers;
+  readonly cast: Record<Role, User>;
+  /** The commands of the present step, with their output. */
+  transcript: string[] = [];
+  /** Whether a command of the present step was refused. */
+  isRefused = false;
+  /** What each user's last command has suggested. */
+  readonly hints: Map<User, string[][]> = new Map();
+  /** The processes and the password of each application after the last step. */
+  readonly #last = new Map<Application, { processes: string; password: string }>();
+  #wordCount = 0;
+
+  constructor(servers: Servers, seed: number, names: Names) {
+    this.servers = servers;
+    this.cast = castOf(seed, names, servers.dirOn);
+  }
+
+  word(prefix: string): string {
+    return `${prefix}${(this.#wordCount += 1)}`;
+  }
+
+  /** Gives a user the present files, and at first the contexts, the repository and the link. */
+  async sitDown(user: User): Promise<void> {
+    const { home, dir, host } = user.shell;
+    const [hasHome, hasDir] = [existsSync(home), existsSync(dir)];
+    this.write(user);
+    if (host !== 'laptop' || hasDir) return;
+    for (const name of hasHome ? [] : ['prod', 'staging'])
+      await this.typeExactly(user, ['context', 'create', name, '--docker', `host=ssh://${name}.test`]);
+    const origin = join(home, '../origins', user.app.name);
+    if (!existsSync(origin)) createRepository(origin, user.app.name);
+    cpSync(origin, dir, { recursive: true });
+    await this.typeExactly(user, ['context', 'link', 'prod']);
+  }
+
+  write({ app, shell }: User, files = filesOf(app.model.written, app.traits, app.names)): void {
+    for (const [name, text] of Object.entries(files)) {
+      const path = join(shell.dir, name);
+      mkdirSync(dirname(path), { recursive: true });
+      if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text);
+    }
+  }
+
+  type(user: User, args: readonly string[], typing?: Typing): Promise<Typed> {
+    return this.typeExactly(user, [...user.options, ...args], typing);
+  }
+
+  /** Law 5. Errors: BrokenLaw. */
+  async typeExactly(user: User, args: readonly string[], typing: Typing = {}): Promise<Typed> {
+    const typed = await this.servers.type(user.shell, args, typing.input);
+    this.transcript.push(`$ flotilla ${args.join(' ')}\n${typed.output}`.trim());
+    if (process.env['VERBOSE']) console.log(this.transcript.at(-1));
+    this.hints.set(user, hintsIn(typed.output, args));
+    this.isRefused ||= !typed.isOk;
+    if (typed.isOk || typing.isHarmless === false) return typed;
+    throw new BrokenLaw({ law: 5, what: 'a harmless command has failed', detail: args.join(' ') });
+  }
+
+  /** Laws 1 to 4. Each application then gets another row. `meant`: null for none of them. Errors: BrokenLaw. */
+  async judge(meant: Application | null, { isUnchanged = false } = {}): Promise<void> {
+    await this.servers.wait(1_000);
+    const running = new Map<Host, Running[]>();
+    for (const host of hosts) running.set(host, await this.servers.running(host));
+    if (running.get('laptop').length > 0)
+      throw new BrokenLaw({ law: 1, what: 'the laptop runs containers', detail: '' });
+    for (const all of running.values()) refuseSharedFiles(all);
+    const apps = new Set(Object.values(this.cast).map((one) => one.app));
+    const others = [...apps].filter((one) => one !== meant && one.model.isDeployed);
+    for (const app of meant === null ? others : [...others, meant]) {
+      const own = running.get(app.host).filter((one) => one.application === app.name);
+      const breach = await this.#breachOf(app, own, { isMeant: app === meant, isUnchanged });
+      if (breach === null) continue;
+      const law = app !== meant ? 1 : isUnchanged && breach.law === 2 ? 4 : breach.law;
+      throw new BrokenLaw({ ...breach, law, detail: `${app.name} on ${app.host}: ${breach.detail}` });
+    }
+  }
+
+  async #breachOf(
+    app: Application,
+    running: readonly Running[],
+    { isMeant, isUnchanged }: Record<'isMeant' | 'isUnchanged', boolean>,
+  ): Promise<Breach | null> {
+    const { model } = app;
+    const row = this.word('row');
+    const seen = await visit(this.servers, app, { running, row });
+    if (seen === null) return { law: 3, what: "a service doesn't run", detail: app.names.web };
+    const breach = model.breachIn(seen, app === this.cast.admin.app);
+    if (breach !== null) return breach;
+    model.rows = [...model.rows, row];
+    model.password ??= seen.password;
+    const last = this.#last.get(app);
+    const processes = running
+      .map((one) => one.process)
+      .sort()
+      .join();
+    this.#last.set(app, { processes, password: seen.password });
+    if (!isMeant && processes !== last.processes)
+      return { law: 1, what: 'other containers', detail: running.map((one) => one.service).join() };
+    if (isUnchanged && seen.password !== last.password)
+      return { law: 4, what: 'another login', detail: `${seen.password} instead of ${last.password}` };
+    return null;
+  }
+}
+
+/** Two servers on the same files lose rows, though not in every short run. */
+function refuseSharedFiles(running: readonly Running[]): void {
+  for (const [files, users] of Map.groupBy(running, (one) => one.files))
+    if (files !== null && users.length > 1)
+      throw new BrokenLaw({ law: 2, what: "two servers use one database's files", detail: files });
+}
+
+/** Repositories with different names share neither their remote nor a commit. */
+export function createRepository(dir: string, name: string): void {
+  mkdirSync(dir, { recursive: true });
+  const script = `git init -q -b main --template= && git remote add origin https://git.test/${name}.git &&
+    git -c user.name=a -c user.email=a@site.test -c maintenance.auto=0 commit -q --allow-empty -m ${name}`;
+  execFileSync('sh', ['-c', script], { cwd: dir });
+}

@@ -1,0 +1,40 @@
+import { listRoutes } from '../../../../src/api/ingress.ts';
+import type { Application } from './cast.ts';
+import type { Seen } from './model.ts';
+import type { Running, Servers } from './servers.ts';
+
+export const showScript = 'echo "$CODE $PAY_KEY $DATABASE_URL $(cat /mounted)"';
+const table = 'create table if not exists orders (item text)';
+
+export function insertion(row: string): string {
+  return `insert into orders values ('${row}')`;
+}
+
+/**
+ * Reads the rows with the address and the password that the web server has, and then adds `row`.
+ * `running`: the application's containers. null: it has no web server.
+ */
+export async function visit(
+  servers: Servers,
+  { name, host, names }: Application,
+  { running, row }: { readonly running: readonly Running[]; readonly row: string },
+): Promise<Seen | null> {
+  const [web, db] = [names.web, names.db].map((wanted) => running.find((one) => one.service === wanted));
+  const shown = web && (await servers.exec(host, web.id, ['sh', '-c', showScript]));
+  if (shown?.isOk !== true) return null;
+  const [version, key, url, mounted] = shown.output.trim().split(' ');
+  const statements = [table, 'select item from orders', insertion(row)].flatMap((one) => ['-c', one]);
+  const answer =
+    db === undefined || url === ''
+      ? { isOk: false, output: 'it has no database' }
+      : await servers.exec(host, db.id, ['psql', url.replace(/\?.*/, ''), '-wqAt', ...statements]);
+  const { routes } = await servers.call(host, (client) => client.call(listRoutes, { project: name }));
+  return {
+    version,
+    mounted,
+    key,
+    password: URL.parse(url)?.password ?? '',
+    domains: routes.map((one) => one.host),
+    rows: answer.isOk ? (answer.output.match(/^row\d+$/gm) ?? []) : answer.output.trim(),
+  };
+}

@@ -1,0 +1,168 @@
+import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
+import { createClient } from '../../../../src/api/client.ts';
+import { run } from '../../../../src/cli/run.ts';
+import { isUp } from '../../../../src/model/container.ts';
+import { nativeRoutes } from '../../../../src/server/native-routes.ts';
+import type { HttpTransport } from '../../../../src/wire/http-client.ts';
+import { type Host, hosts, type Servers } from '../../../lab/mounts/team/servers.ts';
+import { Cluster } from '../../cluster.ts';
+import { machinesByName } from '../../directories.ts';
+import { emptyRepository } from '../../fake-restic.ts';
+import type { Machine } from '../../machine.ts';
+import { files, hostPaths, syncedFiles } from '../../memory-files.ts';
+import { dispatchOn } from '../../releases/fake-process.ts';
+import { respond } from '../../respond.ts';
+import { disks, pathOn, WorldWithDisks } from '../disks.ts';
+import { transfersOnDisk } from '../transfers.ts';
+import { registry, resetRegistry } from './images.ts';
+import { Programs } from './programs.ts';
+import { terminal } from './terminal.ts';
+
+const waitMsMax = 600_000;
+
+/** The machines of a team in the simulator. A command runs in this process, with the variables of its shell. */
+export class SimulatedServers implements Servers {
+  readonly backupUrl = 'rest:https://backups.test';
+  readonly #world: WorldWithDisks;
+  readonly #hosts = new Map<string, { machine: Machine; programs: Programs }>();
+
+  static async open(seed: number): Promise<SimulatedServers> {
+    emptyRepository();
+    resetRegistry();
+    for (const one of [files, syncedFiles, machinesByName]) one.clear();
+    disks.dir = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-team-')));
+    const servers = new SimulatedServers(seed);
+    await servers.wait(100);
+    return servers;
+  }
+
+  private constructor(seed: number) {
+    this.#world = new WorldWithDisks(seed);
+    for (const [index, host] of hosts.entries()) {
+      const started = ({ id }): void => this.#hosts.get(host).programs.start(id);
+      const cluster = new Cluster(this.#world, { started, finished: () => undefined });
+      Object.assign(cluster, {
+        dir: disks.dir,
+        registry,
+        transfersOf: transfersOnDisk,
+        machineCount: index,
+      });
+      const machine = cluster.newMachine();
+      mkdirSync(pathOn(machine.name, '/'), { recursive: true });
+      this.#hosts.set(host, { machine, programs: new Programs(machine) });
+      hostPaths.run(machine.binds, () => cluster.begin(machine));
+    }
+  }
+
+  dirOn: Servers['dirOn'] = (host) => pathOn(this.#hosts.get(host).machine.name, '/home');
+
+  type: Servers['type'] = async ({ host, home, dir }, args, input = '') => {
+    const [env, cwd] = [process.env, process.cwd()];
+    const printed = { output: '', stdout: '' };
+    terminal.commandCount += 1;
+    terminal.print = (fd, text) => {
+      printed.output += text;
+      if (fd === 1) printed.stdout += text;
+    };
+    process.env = {
+      PATH: env['PATH'],
+      HOME: home,
+      DOCKER_CONFIG: `${home}/.docker`,
+      FLOTILLA_RUN: `${home}/run`,
+    };
+    process.chdir(dir);
+    Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]) });
+    try {
+      const code = await this.#complete(host, (connect) => {
+        terminal.connect = connect;
+        return run(args);
+      });
+      return { isOk: code === 0, ...printed };
+    } catch (error) {
+      throw new Error(`${error.message}\n$ flotilla ${args.join(' ')}\n${printed.output}`, {
+        cause: error,
+      });
+    } finally {
+      process.env = env;
+      process.chdir(cwd);
+    }
+  };
+
+  call: Servers['call'] = (host, work) =>
+    this.#complete(host, (connect) => work(createClient(connect())));
+
+  running: Servers['running'] = async (host) => {
+    const { machine, programs } = this.#hosts.get(host);
+    return machine.engine.containers
+      .list()
+      .filter(isUp)
+      .map(({ id, pid, labels }) => ({
+        id,
+        application: labels['com.docker.compose.project'],
+        service: labels['com.docker.compose.service'],
+        process: `${id} ${pid}`,
+        files: programs.filesOf(id),
+      }));
+  };
+
+  exec: Servers['exec'] = async (host, id, argv) => {
+    const { code, output } = this.#hosts.get(host).programs.run(id, { argv });
+    return { isOk: code === 0, output };
+  };
+
+  wait(ms: number): Promise<void> {
+    return this.#world.pass(ms);
+  }
+
+  async close(): Promise<void> {
+    if (process.env['VERBOSE'] === '2') console.log(this.#world.trace.map((one) => one.text).join('\n'));
+    rmSync(disks.dir, { recursive: true });
+  }
+
+  /** Time only passes while the work waits for a daemon. */
+  async #complete<T>(host: Host, work: (connect: typeof terminal.connect) => Promise<T>): Promise<T> {
+    const world = this.#world;
+    const calls = { openCount: 0, ended: new AbortController() };
+    const connect = (name: string = host) =>
+      transportTo(this.#hosts.get(name.split('.')[0]).machine, calls);
+    const result = hostPaths.run(this.#hosts.get(host).machine.binds, () => work(connect));
+    void Promise.allSettled([result]).then(() => calls.ended.abort());
+    const { signal } = calls.ended;
+    const untilMs = world.nowMs + waitMsMax;
+    while (!signal.aborted && world.failure === null && world.nowMs < untilMs)
+      if (calls.openCount === 0) await setTimeout(1);
+      else await world.pass(untilMs - world.nowMs, () => signal.aborted || calls.openCount === 0);
+    if (!signal.aborted || world.failure !== null) throw new Error(world.failure?.message ?? 'it hangs');
+    return result;
+  }
+}
+
+function transportTo(
+  machine: Machine,
+  calls: { openCount: number; ended: AbortController },
+): HttpTransport {
+  const { process, nodeId, binds } = machine;
+  const dispatch = dispatchOn(machine);
+  const server = {
+    routes: nativeRoutes(dispatch, { via: 'socket', nodeId }),
+    log: dispatch.context.log,
+    connect: () => process.connect(process),
+    onEnd: () => void (calls.openCount -= 1),
+  };
+  return async (request) => {
+    calls.openCount += 1;
+    // `backup run` pauses between these calls.
+    await process.clock.sleep(request.target === '/v1/backup-schedules' ? 200 : 1);
+    const signal = AbortSignal.any([calls.ended.signal, request.signal ?? calls.ended.signal]);
+    const response = await hostPaths.run(binds, () => respond({ ...request, signal }, server));
+    // The daemon's work goes on whenever the client reads, and has to find the daemon's disk then.
+    const chunks = response.body[Symbol.asyncIterator]();
+    const next = chunks.next.bind(chunks);
+    chunks.next = () => hostPaths.run(binds, next);
+    return response;
+  };
+}
