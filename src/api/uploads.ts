@@ -16,6 +16,7 @@ import { uploadEntry } from '../model/uploads.ts';
 import { registryLogin } from './image-transfers.ts';
 import { bytes, events, message, operation } from './operation.ts';
 import { trialDuration } from '../model/revisions/trial.ts';
+import { codeOrigin } from '../model/code-origin.ts';
 
 const parameters = { project: text, id: textLike('32 hexadecimal digits', /^[0-9a-f]{32}$/) };
 
@@ -76,5 +77,40 @@ export const sendUploadFiles = operation({
     'JSON with the names in `removed` and the entries in `written`, and the contents of those entries',
   parameters,
   body: bytes('application/gzip'),
+  response: message(object({})),
+});
+
+export type KnownCode = ValueOf<typeof inspectCode.response.shape>;
+export const inspectCode = operation({
+  method: 'GET',
+  path: '/v1/projects/{project}/code',
+  permission: 'read',
+  runsOn: 'manager',
+  summary:
+    "Show where an application's code has come from, and the options that its next upload gets. " +
+    '`withRollback` adds the revision that a rollback would choose',
+  parameters: { project: text, withRollback: optional(flag) },
+  response: message(
+    object({
+      files: listOf(text),
+      profiles: listOf(text),
+      trialMs: optional(integer),
+      options: optional(appOptions),
+      origin: optional(codeOrigin),
+      rollbackRevision: optional(integer),
+    }),
+  ),
+});
+
+export const noteCodeOrigin = operation({
+  method: 'PUT',
+  path: '/v1/projects/{project}/code/origin',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    "Remember the repository of an upload that was deployed: the SHA-256 of each remote's HOST/PATH, and the " +
+    'first commits of its history',
+  parameters: { project: text },
+  body: message(codeOrigin),
   response: message(object({})),
 });

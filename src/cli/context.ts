@@ -30,8 +30,18 @@ export type CliContext = {
   readonly isCalledDocker?: boolean;
   /** The word after `flotilla` or `flotilla container`. */
   commandName?: string | undefined;
-  /** A note to print after the hints of a linked server, because some commands in those hints don't follow the link. */
-  linkNote?: string;
+  /** The names of all top-level commands. */
+  commandNames?: readonly string[];
+  /** The words after the command's name. */
+  words?: readonly string[];
+  /** The options before the command's name that choose its machine. */
+  typed?: Readonly<Partial<Record<'config' | 'context' | 'host', string>>>;
+  /** The link of the checkout has chosen the machine. */
+  isLinkFollowed?: boolean;
+  /** The application of the command, once it is known. `isGiven`: the command line has named it. */
+  application?: { readonly name: string; readonly isGiven: boolean };
+  /** Set if the command teaches its context the other managers. `learned` resolves when that is done. */
+  managers?: { readonly mayFallBack: boolean; learned?: Promise<void> };
   readonly nowMs: () => number;
   /** How to print errors and warnings. Set from `--progress` and `--ansi` before the command runs. */
   readonly messages: { isJson: boolean; isColoured: boolean };

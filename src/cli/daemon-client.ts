@@ -22,7 +22,7 @@ import { asUser } from './remote/as-user.ts';
 import { refuseOnWindows } from '../os/desktop/windows.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
-type Context = Pick<CliContext, 'env' | 'err' | 'messages'>;
+type Context = Pick<CliContext, 'env' | 'err' | 'messages' | 'managers'>;
 
 /** Like `connectOrStart`, but returns null instead of starting the daemon of this machine. */
 export async function connectIfRunning(

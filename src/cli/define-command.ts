@@ -50,14 +50,18 @@ export function parse(
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === 'commander.helpDisplayed') throw new ExitWith(0);
+    const fact = unknownFlagIn(error);
+    const isGlobal = fact !== undefined && ['--context', '--host'].includes(fact.flag);
     throw new AppError({
       code: 'CLI_USAGE',
       message:
         error.code === 'commander.help'
           ? 'the command is missing'
           : error.message.replace(/^error: /, ''),
-      hint: `${command.name()} --help`,
-      fact: unknownFlagIn(error),
+      hint: isGlobal
+        ? `put ${fact.flag} and its value first, before the command's name`
+        : `${command.name()} --help`,
+      fact,
     });
   }
   refuseFlags(command);

@@ -20,7 +20,8 @@ export async function eachName(
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
       const { withNameHint } = await import('./name-hint.ts');
-      printError(context.err, await withNameHint(error, context, [name]), {
+      const { errorForShell } = await import('./application/hints.ts');
+      printError(context.err, errorForShell(context, await withNameHint(error, context, [name])), {
         isColoured: context.err.isTty,
         isCalledDocker: context.isCalledDocker === true,
       });

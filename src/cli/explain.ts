@@ -6,6 +6,7 @@ import { withoutWhy } from '../model/released-texts.ts';
 import type { ApiClient, CliContext } from './context.ts';
 import { explanationText } from './print/explanation.ts';
 import { problemTexts } from './print/status-text.ts';
+import { forShell } from './application/hints.ts';
 
 /** `why` for services or jobs of one application; none: all. Out: their history, and then their problems. */
 export async function explain(
@@ -21,7 +22,7 @@ export async function explain(
     (one) =>
       services.length === 0 || one.projectName === null || services.includes(one.serviceName ?? ''),
   );
-  const shown = own.map((one) => ({ ...one, fix: withoutWhy(one.fix) }));
+  const shown = own.map((one) => ({ ...one, fix: forShell(context, withoutWhy(one.fix)) }));
   return [explanationText(explanations), ...problemTexts(shown, context.nowMs())].join('\n');
 }
 

@@ -5,6 +5,7 @@ import { type PrintModes, printModes, progressPrinter } from './print/modes.ts';
 import type { ProgressPrinter } from './print/progress.ts';
 import { refuse, warn } from './project-diagnostics.ts';
 import { isTyped } from './is-typed.ts';
+import { forShell } from './application/hints.ts';
 
 export type Following = {
   readonly context: CliContext;
@@ -62,7 +63,7 @@ class DeployPrinter {
       case 'diagnostics':
         return warn(context, event);
       case 'warning':
-        await context.err.write(`warning: ${event.message}\n`);
+        await context.err.write(forShell(context, `warning: ${event.message}\n`));
         return event.question === undefined ? undefined : this.#ask(event.question);
       case 'generated':
         return context.err.write(`${event.text}\n`);

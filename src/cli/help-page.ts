@@ -29,7 +29,7 @@ const everyday: readonly (readonly [call: string, about: string])[] = [
   ['exec SERVICE COMMAND', 'Run a command in a service'],
   ['restart SERVICE', 'Restart a service'],
   ['rollback [REVISION]', 'Return to the former code'],
-  ['app history|stop|start|rm', 'List its revisions, stop it, or remove it'],
+  ['app history|scale|stop|rm', 'List its revisions, or scale, stop or remove it'],
   ['env ls|set|rm|apply', 'Store variables (KEY=VALUE), then apply them'],
   ['domain ls|add|rm', 'Manage domains, with HTTPS'],
   ['database add|rm', 'Manage postgres or mariadb (service db), or redis'],

@@ -8,6 +8,7 @@ import { declareRefused } from './refuse-flags.ts';
 import { notYet, unknownCommand } from './unknown-command.ts';
 import { fullHelpPage, helpPage } from './help-page.ts';
 import { refuseOnWindows } from '../os/desktop/windows.ts';
+import { isForAnyManager, reachOf } from './application/reach.ts';
 
 /** `flotilla` itself: Docker's options before the command, and the command. */
 export const program: Definition = {
@@ -20,18 +21,6 @@ const variables = { config: 'DOCKER_CONFIG', context: 'DOCKER_CONTEXT', host: 'D
 
 /** These work on the files of this machine, whichever context is chosen. */
 const localCommands: readonly string[] = ['doctor', 'rootless', 'store'];
-
-/** In a linked checkout, these go to its server. Docker's commands, such as `compose` and `ps`, don't. */
-const linkedCommands: readonly string[] = (
-  'app audit backup database domain env git ingress job node notify ' +
-  'override permit service silence status ui user why'
-).split(' ');
-
-/** The same for single commands of a group. `swarm leave` and `volume rm` are not among them. */
-const linkedVerbs: Readonly<Record<string, readonly string[]>> = {
-  swarm: ['init', 'join-token', 'unlock', 'update', 'upgrade'],
-  volume: ['accept-loss', 'backup', 'move', 'promote', 'put-back', 'restore'],
-};
 
 /** The commands that are refused on Windows, because they need the file modes or programs of Linux or macOS. */
 const unixCommands: readonly string[] = [...localCommands, 'build', 'deploy', 'setup'];
@@ -76,6 +65,8 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   if (options['version'] === true)
     return context.out.write(`${(await import('./as-docker.ts')).versionLine(context)}\n`);
   applyOptions(options);
+  context.commandNames = Object.keys(commands);
+  context.typed ??= Object.fromEntries(Object.entries(options).filter(([key]) => key in variables));
   const [name, ...rest] = words;
   if (name === 'help' && ['--all', '-a'].includes(rest.join(' ')))
     return context.out.write(fullHelpPage(root, commands));
@@ -88,11 +79,12 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
   if (!rest.includes('--help')) {
     if (unixCommands.includes(name)) refuseOnWindows(`\`flotilla ${name}\``);
-    const isLinked =
-      linkedCommands.includes(name) || linkedVerbs[name]?.includes(rest[0] ?? '') === true;
-    if (isLinked && context.isCalledDocker !== true)
-      (await import('./application/links.ts')).followLink(context);
+    if (reachOf(name, rest[0]) === 'link' && context.isCalledDocker !== true)
+      (await import('./application/server.ts')).followLink(context);
   }
+  if (context.isCalledDocker !== true && (isForAnyManager(name) || name === 'node'))
+    context.managers = { mayFallBack: isForAnyManager(name) };
+  context.words = rest;
   context.commandName = name === 'container' ? rest[0] : name;
   try {
     await (await command.load()).run(rest, context);
@@ -100,6 +92,8 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
     throw isAppError(error)
       ? await (await import('./name-hint.ts')).withNameHint(error, context, rest)
       : error;
+  } finally {
+    await context.managers?.learned;
   }
 }
 

@@ -44,11 +44,13 @@ export async function printed(
   if (context.messages?.isJson === true)
     return sortDiagnostics(diagnostics).map(diagnosticLine).join('');
   const { printDiagnostics } = await import('../spec/diagnostics/code-frame.ts');
+  const { forShell } = await import('./application/hints.ts');
   const nameOf = (file: string): string =>
     file === '-' ? 'standard input' : shortest(context.cwd, file);
   const shown = diagnostics.map((one) => ({
     ...one,
     ...(one.file === undefined ? {} : { file: nameOf(one.file) }),
+    ...(one.hint === undefined ? {} : { hint: forShell(context, one.hint) }),
     message: context.isCalledDocker === true ? asDockerSays(one) : one.message,
   }));
   return printDiagnostics(shown, {

@@ -39,13 +39,14 @@ export async function runIn(context: CliContext, args: readonly string[]): Promi
     await program.run(args, context);
     return 0;
   } catch (error) {
-    const reason: unknown = error instanceof ExitWith ? error.reason : error;
+    const cause: unknown = error instanceof ExitWith ? error.reason : error;
+    const reason =
+      cause instanceof AppError
+        ? (await import('./application/hints.ts')).errorForShell(context, cause)
+        : cause;
     if (reason !== undefined && context.messages.isJson) err.write(errorLine(reason));
     else if (reason !== undefined)
       printError(err, reason, { ...context.messages, isCalledDocker: context.isCalledDocker === true });
-    const hasHint = reason instanceof AppError && reason.hint !== undefined && exitCodeOf(reason) === 1;
-    if (hasHint && context.linkNote !== undefined && !context.messages.isJson)
-      await err.write(context.linkNote);
     if (error instanceof ExitWith) return error.exitCode;
     return context.isCalledDocker === true ? dockerExitCodeOf(error, args) : exitCodeOf(error);
   }

@@ -120,7 +120,7 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/update.ts')).updateCommand,
   },
   app: {
-    summary: 'Show the history of an application, stop it, or remove it',
+    summary: 'Manage an application: history, scale, cp, port-forward, stop, start, rm',
     load: async () => (await import('./commands/app.ts')).appCommand,
   },
   domain: {

@@ -84,7 +84,7 @@ export function unknownCommand(
 }
 
 function composeCommandOf(name: string, application: string | undefined): string | null {
-  if (name === 'scale') return `compose -p ${application ?? 'APP'} ${name}`;
+  if (name === 'scale') return application === undefined ? 'app scale' : `app scale -p ${application}`;
   if (name === 'down' && application !== undefined) return `compose -p ${application} down`;
   return ofCompose.includes(name) ? `compose ${name}` : null;
 }

@@ -1,4 +1,4 @@
-import { isMap, isScalar } from 'yaml';
+import { isMap, isScalar, parseAllDocuments } from 'yaml';
 import { interpolate } from './interpolate/template.ts';
 import { readRequired, lookupOf, yamlOf } from './session.ts';
 import type { Session } from './session.ts';
@@ -76,4 +76,12 @@ function nameInFiles(session: Session): string {
     }
   }
   return name;
+}
+
+/** The last `name:` in the texts of compose files, as it is written. */
+export function writtenName(texts: readonly string[]): string {
+  const names = texts
+    .flatMap((text) => parseAllDocuments(text))
+    .map((one): unknown => (isMap(one.contents) ? one.get('name') : undefined));
+  return names.filter((one) => typeof one === 'string').findLast((one) => one !== '') ?? '';
 }

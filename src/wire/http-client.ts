@@ -227,7 +227,8 @@ function opened(
 
 /** For a lost connection to a daemon. A plain `up` would run a completed migration again. */
 export const lostChangeHint: string =
-  'a change that was accepted continues; to follow it, run the command again (add --no-rerun to compose up)';
+  'a change that was accepted continues; to follow it, run the command again ' +
+  '(add --no-rerun to compose up, and never repeat a rollback without its number)';
 
 function lostDaemon(): AppError {
   return new AppError({

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createClient } from '../../src/api/client.ts';
 import { listServices } from '../../src/api/services.ts';
 import { AppError } from '../../src/base/app-error.ts';
-import { checkoutOf, linkCheckout } from '../../src/cli/application/application.ts';
+import { targetOf, linkCheckout } from '../../src/cli/application/application.ts';
 import type { CliContext } from '../../src/cli/context.ts';
 import { announcing } from '../../src/cli/remote/announce.ts';
 import { ownFileOf, remoteOf } from '../../src/cli/remote/contexts.ts';
@@ -122,13 +122,13 @@ describe('the application of a command', () => {
   test('is never that of a compose file above its repository, or in the home directory', async () => {
     const { home, open } = laptop();
     writeFileSync(join(home, 'compose.yaml'), 'name: home');
-    expect(await checkoutOf(open().context, {})).toEqual({
+    expect(await targetOf(open().context, {})).toMatchObject({
       name: 'shop',
       directory: join(home, 'shop'),
     });
     writeFileSync(join(home, 'shop/compose.yaml'), 'name: wiki');
     mkdirSync(join(home, 'shop/vendor/src'));
-    expect(await checkoutOf(open({ dir: 'shop/vendor/src' }).context, {})).toEqual({
+    expect(await targetOf(open({ dir: 'shop/vendor/src' }).context, {})).toMatchObject({
       name: 'vendor',
       directory: join(home, 'shop/vendor'),
     });
@@ -137,7 +137,7 @@ describe('the application of a command', () => {
   test('has the name in the compose file, also from a subdirectory', async () => {
     const { home, open } = laptop();
     writeFileSync(join(home, 'shop/compose.yaml'), 'name: wiki\nservices: {web: {image: "${A:?}"}}');
-    expect(await checkoutOf(open({ dir: 'shop/src' }).context, {})).toEqual({
+    expect(await targetOf(open({ dir: 'shop/src' }).context, {})).toMatchObject({
       name: 'wiki',
       directory: join(home, 'shop'),
     });

@@ -35,7 +35,10 @@ function contextWith(env: Record<string, string>) {
     write: (text: string) => void (printed[name] += text),
     columns: () => 80,
   });
-  return { printed, context: { env, out: output('out'), err: output('err') } as unknown as CliContext };
+  return {
+    printed,
+    context: { env, cwd: '/', out: output('out'), err: output('err') } as unknown as CliContext,
+  };
 }
 
 describe('the machine that a command goes to', () => {

@@ -1,5 +1,5 @@
 import * as git from '../../api/git.ts';
-import { deployUpload, sendUploadFiles } from '../../api/uploads.ts';
+import { deployUpload, inspectCode, noteCodeOrigin, sendUploadFiles } from '../../api/uploads.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type Action, managerAction } from '../action.ts';
 import {
@@ -22,6 +22,7 @@ import { controlActions } from './control-runs.ts';
 import { senderKey } from './uploads/senders.ts';
 import { previewActions } from './previews/actions.ts';
 import { variablesChangedMs } from '../revisions/variables.ts';
+import { knownCode, storeOrigin } from './uploads/known-code.ts';
 
 /** An older replay only makes the leader look at the branch. */
 const deliveriesMax = 1000;
@@ -126,6 +127,13 @@ export const gitActions: readonly Action[] = [
   }),
   managerAction(deployUpload, async function* (context, input, caller) {
     yield* (await import('./uploads/deploy-upload.ts')).deployUpload(context, input, caller);
+  }),
+  managerAction(inspectCode, async ({ queries }, { project, withRollback }) =>
+    knownCode(queries, project, withRollback === true),
+  ),
+  managerAction(noteCodeOrigin, async ({ records }, { project, body }) => {
+    await records.edit((table) => storeOrigin(table, project, body));
+    return {};
   }),
   managerAction(sendUploadFiles, async ({ daemon }, { project, id, body }) => {
     const deliver = (await daemon.git.runner()).senders.get(senderKey(project, id))?.deliver;

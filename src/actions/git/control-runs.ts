@@ -3,6 +3,8 @@ import { AppError } from '../../base/app-error.ts';
 import { type GitRun, isFinished, isForced, pauseRecords, runRecords } from '../../model/git.ts';
 import { type Action, managerAction } from '../action.ts';
 import { found, requestRun, gitSourceIn, requireRuns } from './records.ts';
+import { rollbackAdvice } from '../../model/revisions/rollback-advice.ts';
+import { rollbackRevisionOf } from './uploads/known-code.ts';
 
 const lookEveryMs = 100;
 
@@ -46,7 +48,7 @@ export const controlActions: readonly Action[] = [
           throw new AppError({
             code: 'DAEMON_GIT_NOT_FOUND',
             message: `${project} has no run in progress`,
-            hint: `to undo a deployment: flotilla rollback -p ${project}`,
+            hint: `to undo a deployment: ${rollbackAdvice(project, rollbackRevisionOf(queries, project))}`,
           });
         table.put(
           runRecords,

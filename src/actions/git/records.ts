@@ -18,6 +18,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import { changedOptionRecords } from '../../model/app-options.ts';
 import { followedTagRecords } from './followed-tag.ts';
+import { type CodeOrigin, codeOrigin } from '../../model/code-origin.ts';
 
 /** `id` tells it from an earlier source with the same name. */
 export type StoredSource = {
@@ -40,6 +41,9 @@ export const sourceRecords: Collection<StoredSource> = collection(
 );
 /** The applications that `flotilla deploy` has sent, with the settings that count without a repository. */
 export const uploadRecords: Collection<StoredSource> = collection('upload-sources', sourceRecords.shape);
+/** The repository that the uploads of a source have come from. */
+export const originRecords: Collection<{ readonly sourceId: string; readonly origin: CodeOrigin }> =
+  collection('upload-origins', object({ sourceId: text, origin: codeOrigin }));
 export const deliveryRecords: Collection<readonly string[]> = collection('git-deliveries', listOf(text));
 /** The IDs of the images that runs have built. */
 export const imageRecords: Collection<readonly string[]> = collection('git-images', listOf(text));
@@ -112,6 +116,7 @@ export function forgetRuns(table: RecordTable, project: string): void {
     imageRecords,
     pauseRecords,
     uploadRecords,
+    originRecords,
     followedTagRecords,
     changedOptionRecords,
     generatedFileRecords,

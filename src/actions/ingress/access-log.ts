@@ -30,7 +30,7 @@ export async function entriesOfCluster(
   caller: Pick<Caller, 'signal' | 'warn' | 'user'>,
 ): Promise<AsyncGenerator<AccessEntry, void, undefined>> {
   if (!hasRoute(queries.routed(), wanted))
-    caller.warn('INGRESS_NO_ROUTE: no route matches at present; `flotilla ingress ls` lists them');
+    caller.warn('INGRESS_NO_ROUTE: no route matches at present; `flotilla domain ls` lists them');
   const end = new AbortController();
   const signal = AbortSignal.any([caller.signal, end.signal]);
   const tail = wanted.tail ?? tailDefault;

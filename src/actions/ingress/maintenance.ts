@@ -81,7 +81,7 @@ function requireRoutes(context: ManagerContext, project: string): void {
   throw new AppError({
     code: 'INGRESS_NO_ROUTE',
     message: `no route belongs to an application named ${project}`,
-    hint: 'flotilla ingress ls lists the routes',
+    hint: 'flotilla domain ls lists the routes',
   });
 }
 

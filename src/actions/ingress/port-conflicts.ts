@@ -81,7 +81,7 @@ function publishedConflicts([name, { ports = [] }]: Named, asked: readonly Asked
         ...error,
         code: 'INGRESS_PORT_IN_USE',
         message: `service ${name}: port ${published}/tcp belongs to the proxy while there are routes`,
-        hint: 'publish another port, or give the service a route with x-ingress; flotilla ingress ls lists the routes',
+        hint: 'publish another port, or give the service a route with x-ingress; flotilla domain ls lists the routes',
         path: `services.${name}.ports[${index}]`,
       },
     ];

@@ -17,7 +17,7 @@ import { type AskedProxy, askProxies, problemsOf, type ProxyParts } from './prox
 type Origin = Pick<Caller, 'signal'> & Partial<Pick<Caller, 'nodeId'>>;
 export type RouteParts = ProxyParts & Pick<Context, 'manager'>;
 
-/** `flotilla ingress ls`. */
+/** `flotilla domain ls`. */
 export async function describeRoutes(
   parts: RouteParts,
   projectName: string | null,
@@ -64,7 +64,7 @@ export async function* announceRoutes(
     throw new AppError({
       code: 'INGRESS_PROXY_FAILED',
       message: `${projectName} is deployed, but no proxy serves its routes: ${first.message}`,
-      hint: first.hint ?? 'the daemon keeps trying; flotilla ingress ls shows whether it has succeeded',
+      hint: first.hint ?? 'the daemon keeps trying; flotilla domain ls shows whether it has succeeded',
     });
   for (const one of problems) yield { kind: 'warning', code: one.code, message: proxyProblemText(one) };
   for (const { node, report } of asked)

@@ -59,7 +59,7 @@ export async function* takeBackLeftDir(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const dir = queries.record(leftDirRecords, projectName)?.value.dir;
   if (dir === undefined || !paths.some((one) => isWithin(dir, one))) return;
-  const message = `${projectName} starts with the files that \`down -v\` has left in ${dir}`;
+  const message = `${projectName} starts with the files that its removal has left in ${dir}`;
   yield { kind: 'warning', code: 'CLUSTER_VOLUME_KEPT', message };
   if (!isDryRun) await records.edit((table) => table.remove(leftDirRecords, projectName));
 }

@@ -8,6 +8,8 @@ export const cliCodes = {
   CLI_UNKNOWN_PROJECT:
     'No compose file can be generated, because the files do not show how to run the project.',
   CLI_INVALID_PROJECT: 'The compose file has errors, which are printed above.',
+  CLI_OTHER_APPLICATION:
+    'The files or the repository belong to another application than the one that they would replace.',
   CLI_NO_SUCH_SERVICE: 'The project has no service with that name.',
   CLI_NO_SERVICE_SELECTED: 'The file has no services, or none of their profiles is active.',
   CLI_PROFILE_INACTIVE: 'The services of inactive profiles keep running after `compose stop`.',

@@ -42,6 +42,7 @@ export function defineAppCommand(
     if (count > slots.length && slots.at(-1)?.isList !== true)
       throw usage('too many arguments: name the application only once', help);
     const all = hasName ? args : args.toSpliced(place, 0, await applicationOf(context, options));
+    if (hasName) context.application = { name: args[place] ?? '', isGiven: true };
     await action({ args: all, options }, context);
   };
   return defineCommand(words, run, (empty) => {

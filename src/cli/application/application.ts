@@ -2,11 +2,19 @@ import type { Command } from 'commander';
 import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import type { Parsed } from '../define-command.ts';
-import { currentContextName, defaultContext, remoteOf } from '../remote/contexts.ts';
-import { findLink, followLink, storeLink } from './links.ts';
+import { findLink, type Link, storeLink } from './links.ts';
+import { followLink, type Server, serverOf } from './server.ts';
+import { plainLine } from '../print/plain-text.ts';
 
 /** The application that a command works on, and the directory of its code on this machine. */
 export type Checkout = { readonly name: string; readonly directory: string };
+
+/** What a command means, and what has decided that. */
+export type Target = Checkout & {
+  readonly server: Server;
+  readonly nameSource: 'option' | 'link' | 'directory';
+  readonly link: Link | null;
+};
 
 /** Declares `-p`. */
 export function withApplication(command: Command): Command {
@@ -14,20 +22,33 @@ export function withApplication(command: Command): Command {
 }
 
 /**
- * Names the application: `-p`, or else the link of the checkout, or else the directory as Compose names it.
- * Afterwards, `context.daemon()` reaches its server. `files`: the compose files that the user has named.
+ * Resolves the server, the application and the directory of a command. The application is that of `-p`, or else of
+ * the checkout's link, or else of the directory as Compose names it. Afterwards, `context.daemon()` reaches the
+ * server, and hints mean this target. `files`: the compose files that the user has named.
  */
-export async function checkoutOf(
+export async function targetOf(
   context: CliContext,
   options: Parsed['options'],
   files: readonly string[] = [],
-): Promise<Checkout> {
+): Promise<Target> {
   followLink(context);
-  const given = givenName(options);
-  const link = findLink(context);
-  if (link?.application != null) return { name: given ?? link.application, directory: link.directory };
-  const { directoryOf, nameOfDirectory } = await import('./directory.ts');
-  return { name: given ?? (await nameOfDirectory(context, files)), directory: directoryOf(context) };
+  const [given, link] = [givenName(options), findLink(context)];
+  const linked = link?.application ?? undefined;
+  const { directoryOf, nameOfDirectory, nameOfVariable } = await import('./directory.ts');
+  const directory = link?.application == null ? directoryOf(context) : link.directory;
+  const name = given ?? linked ?? (await nameOfDirectory(context, files));
+  const nameSource = given !== undefined ? 'option' : linked === undefined ? 'directory' : 'link';
+  const ignored =
+    nameSource === 'link' && context.application === undefined
+      ? nameOfVariable(context, directory)
+      : null;
+  if (ignored !== null && ignored !== name)
+    await context.err.write(
+      `warning: COMPOSE_PROJECT_NAME is ${plainLine(ignored)}, but this command works on the linked application ${name}; ` +
+        '-p chooses another\n',
+    );
+  context.application = { name, isGiven: given !== undefined };
+  return { name, nameSource, directory, link, server: serverOf(context) };
 }
 
 /**
@@ -36,7 +57,7 @@ export async function checkoutOf(
  */
 export async function linkCheckout(context: CliContext, { name, directory }: Checkout): Promise<void> {
   const before = findLink({ env: context.env, cwd: directory });
-  const chosen = serverOf(context.env);
+  const chosen = serverOf(context).name;
   const [application, server] = [before?.application ?? name, before?.server ?? chosen];
   if (application !== name || server !== chosen) return;
   if (application === before?.application && server === before.server) return;
@@ -68,21 +89,17 @@ export async function linkServer(
   );
 }
 
-/** Names the application as `checkoutOf` does. With `-p`, it doesn't look at the directory. */
+/** Names the application as `targetOf` does. With `-p`, it doesn't look at the directory. */
 export async function applicationOf(context: CliContext, options: Parsed['options']): Promise<string> {
+  const name = givenName(options);
+  if (name === undefined) return (await targetOf(context, options)).name;
   followLink(context);
-  return givenName(options) ?? (await checkoutOf(context, options)).name;
+  context.application = { name, isGiven: true };
+  return name;
 }
 
 function givenName(options: Parsed['options']): string | undefined {
   // An unset variable in a script must not mean the application of the directory.
   if (options['projectName'] === '') throw usage('-p needs the name of an application');
   return text(options['projectName'])?.toLowerCase();
-}
-
-function serverOf(env: CliContext['env']): string | null {
-  const remote = remoteOf(env);
-  if (remote === null) return null;
-  const name = currentContextName(env);
-  return name === defaultContext ? remote.address : name;
 }

@@ -10,6 +10,7 @@ import { namesIn } from '../../os/compose-host.ts';
 import { resolvedPath } from '../../os/sync-files.ts';
 import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
 import { isTopOfCheckout } from './links.ts';
+import { isAppError } from '../../base/app-error.ts';
 
 /**
  * The nearest directory with a compose file or a repository, or else the current one. It never climbs to the home
@@ -38,6 +39,17 @@ export async function nameOfDirectory(context: CliContext, file: readonly string
   return names.kind === 'failed'
     ? refuse(context, invalidProject(names.diagnostics, reader))
     : names.projectName;
+}
+
+/** The value of COMPOSE_PROJECT_NAME, from the shell or from `.env`; null if there is none that can be read. */
+export function nameOfVariable(context: CliContext, projectDirectory: string): string | null {
+  try {
+    const { projectName } = findProject(context, { projectDirectory }).input;
+    return projectName?.isExplicit === true ? projectName.name : null;
+  } catch (error) {
+    if (isAppError(error)) return null;
+    throw error;
+  }
 }
 
 function nameWithoutFiles(context: CliContext, projectDirectory: string): string {

@@ -12,6 +12,21 @@ const history = composeVerb(
     (await import('../compose/history.ts')).history(context, flags, args[0], options),
 );
 
+const cp = composeVerb({ words: 'app cp', original: 'cp' }, async (context, flags, { args, options }) =>
+  (await import('../compose/cp.ts')).cp(context, flags, args, options),
+);
+
+const portForward = composeVerb(
+  { words: 'app port-forward', original: 'port-forward' },
+  async (context, flags, { args: [service = '', ...ports], options }) =>
+    (await import('../compose/port-forward.ts')).portForward(
+      context,
+      flags,
+      { service, ports },
+      options,
+    ),
+);
+
 function startOrStop(original: 'start' | 'stop'): Definition {
   return composeVerb(
     { words: `app ${original}`, original },
@@ -42,10 +57,13 @@ async function isApplication(
 
 export const appCommand: Definition = defineGroup({
   name: 'app',
-  about: 'Show the history of an application, stop it, or remove it',
+  about: 'Manage an application: history, scale, cp, port-forward, stop, start, rm',
   commands: {
+    cp: async () => cp,
     history: async () => history,
+    'port-forward': async () => portForward,
     rm: async () => (await import('./app-rm.ts')).appRmCommand,
+    scale: async () => (await import('../service/change-service.ts')).appScaleCommand,
     start: async () => startOrStop('start'),
     stop: async () => startOrStop('stop'),
   },

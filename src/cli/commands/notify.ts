@@ -15,6 +15,7 @@ import { collectText } from '../filters.ts';
 import { readTextInput } from '../open-input.ts';
 import { listText } from '../print/rows.ts';
 import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../reset-flag.ts';
+import { forShell } from '../application/hints.ts';
 
 const add = defineCommand('notify add', runAdd, (command) =>
   resetFlag(command, receiverSettings)
@@ -79,7 +80,9 @@ async function runAdd(
   const { type, secret } = await callUpdating(context, resetsOf(options, receiverSettings), (update) =>
     client.call(putReceiver, { name, body, ...update }),
   );
-  await context.out.write(`Added ${name} (${type}). Try it: flotilla notify test ${name}\n`);
+  await context.out.write(
+    forShell(context, `Added ${name} (${type}). Try it: flotilla notify test ${name}\n`),
+  );
   if (secret !== undefined)
     await context.out.write(`Its requests are signed with this secret: ${secret}\n`);
 }

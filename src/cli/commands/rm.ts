@@ -3,6 +3,7 @@ import { eachName } from '../each-name.ts';
 import type { CliContext } from '../context.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { forShell } from '../application/hints.ts';
 
 export const rmCommand: Definition = defineCommand('rm', runRm, (command) =>
   declareRefused(command, {
@@ -25,10 +26,13 @@ async function runRm({ args: names, options }: Parsed, context: CliContext): Pro
     if (replacedBy === null) return;
     const { projectName, serviceName } = replacedBy;
     context.err.write(
-      `${name} was removed, but service ${serviceName} of application ${projectName} still needs it, ` +
-        'and a new one is created.\n' +
-        `  to stop it for good: flotilla compose -p ${projectName} stop ${serviceName}, ` +
-        `or down ${serviceName}\n`,
+      forShell(
+        context,
+        `${name} was removed, but service ${serviceName} of application ${projectName} still needs it, ` +
+          'and a new one is created.\n' +
+          `  to stop it for good: flotilla compose -p ${projectName} stop ${serviceName}, ` +
+          `or down ${serviceName}\n`,
+      ),
     );
   };
   // Like Docker: scripts remove a container that may not exist before they create it.

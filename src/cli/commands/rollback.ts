@@ -7,6 +7,9 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
 import { applicationOf, withApplication } from '../application/application.ts';
+import { knownCodeOf } from '../application/known-code.ts';
+import { lostChangeHint } from '../../wire/http-client.ts';
+import { rollbackAdvice } from '../../model/revisions/rollback-advice.ts';
 
 export const rollbackCommand: Definition = defineCommand('rollback', run, (command) =>
   withApplication(command)
@@ -28,6 +31,8 @@ async function run({ args: [given], options }: Parsed, context: CliContext): Pro
   const flags = { dryRun: options['dryRun'] === true };
   const client = await context.daemon();
   const body = { revision, timeoutMs, ...dryRunOf(flags) };
+  const number =
+    revision ?? (await knownCodeOf(context, project, { withRollback: true })).rollbackRevision;
   try {
     await runChange({
       context,
@@ -35,6 +40,12 @@ async function run({ args: [given], options }: Parsed, context: CliContext): Pro
       call: (signal) => client.events(rollbackCode, { project, body }, signal),
     });
   } catch (error) {
+    // Without its number, a repeated rollback would go back a second time.
+    if (isAppError(error) && error.hint === lostChangeHint && !flags.dryRun)
+      throw new AppError({
+        ...error.toJSON(),
+        hint: `a rollback that was accepted continues; to make sure of it: ${rollbackAdvice(project, number)}`,
+      });
     if (!isAppError(error, 'WIRE_NO_ROUTE') && !isAppError(error, 'DAEMON_NODE_OUTDATED')) throw error;
     throw new AppError({
       code: 'DAEMON_NODE_OUTDATED',

@@ -6,6 +6,11 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { historyText } from '../print/history-text.ts';
 import { statusText } from '../print/status-text.ts';
 import { awaitsDeployment } from '../../model/problems/problem.ts';
+import { forShell } from '../application/hints.ts';
+import { knownCodeOf, noteOptions } from '../application/known-code.ts';
+import { findLink } from '../application/links.ts';
+import { note } from '../remote/announce.ts';
+import { remoteContextNames } from '../remote/contexts.ts';
 
 export const statusCommand: Definition = defineCommand('status', runStatus, (command) =>
   command
@@ -43,18 +48,34 @@ export async function printStatus(
     (since ?? until) === undefined
       ? undefined
       : await client.call(readHistory, { project, since, until });
-  const past = history === undefined ? '' : `${historyText(history, project)}\nNow:\n\n`;
+  const past =
+    history === undefined
+      ? ''
+      : `${historyText(history, project, (advice) => forShell(context, advice))}\nNow:\n\n`;
   const status = await client.call(getStatus, { project }).catch(async (error: unknown) => {
     // An application that was removed still has its past.
     if (format !== 'json' && history?.series.length) await context.out.write(past);
     throw error;
   });
+  if (format !== 'json') await noteTarget(context, project);
   await context.out.write(
     format === 'json'
       ? `${JSON.stringify({ ...status, history })}\n`
-      : `${past}${statusText(status, context.nowMs())}`,
+      : `${past}${statusText(status, context.nowMs(), (advice) => forShell(context, advice))}`,
   );
-  if (status.problems.length > 0 && context.linkNote !== undefined)
-    await context.err.write(context.linkNote);
   if (!status.problems.every(awaitsDeployment)) throw new ExitWith(1);
+}
+
+/** Says which server this is about, and what the directory means there. A user without other servers needs neither. */
+async function noteTarget(context: CliContext, given: string | undefined): Promise<void> {
+  const { machine } = await context.daemon();
+  if (machine === undefined && remoteContextNames(context.env).length === 0) return;
+  const project = given ?? findLink(context)?.application;
+  const title = machine?.title ?? 'this machine';
+  if (project == null) return note(context, `On ${title}`);
+  note(
+    context,
+    given === undefined ? `On ${title}; this checkout deploys ${project}` : `${given} on ${title}`,
+  );
+  noteOptions(context, project, await knownCodeOf(context, project));
 }

@@ -26,9 +26,21 @@ export const volumeLsCommand: Definition = defineCommand('volume ls', runVolumeL
     .option('-q, --quiet', 'Only display volume names'),
 );
 
+/** `volume ls --kept` under a name that follows the link of a checkout. */
+export const volumeKeptCommand: Definition = defineCommand(
+  'volume kept',
+  ({ args, options }, context) => runVolumeLs({ args, options: { ...options, kept: true } }, context),
+  (command) =>
+    command
+      .description('List the files that removals, restores, moves and promotions have kept')
+      .option(...formatFlag)
+      .option('-q, --quiet', 'Only display volume names'),
+);
+
 async function runVolumeLs({ options }: Parsed, context: CliContext): Promise<void> {
   const filters = readFilters(options['filter'], volumeFilters);
-  if (context.err.isTty) await (await import('../application/links.ts')).noteIgnoredLink(context);
+  if (context.err.isTty || options['kept'] === true)
+    await (await import('../application/server.ts')).noteIgnoredLink(context);
   if (options['allNodes'] === true || options['kept'] === true)
     return (await import('./backups/cluster-volumes.ts')).listOnAllNodes(context, filters, options);
   const client = await context.daemon();

@@ -6,6 +6,7 @@ import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { confirm } from '../prompt.ts';
 import { followData } from './backups/volume-data.ts';
+import { forShell } from '../application/hints.ts';
 
 export const volumePromoteCommand: Definition = defineCommand('volume promote', runPromote, (command) =>
   command
@@ -20,7 +21,7 @@ async function runPromote({ args: [given = ''], options }: Parsed, context: CliC
   const name = await volumeNameIn(context, given);
   const daemon = await context.daemon();
   const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
-  await context.err.write(`${consequences(standby, nowMs, warning).join('\n')}\n`);
+  await context.err.write(forShell(context, `${consequences(standby, nowMs, warning).join('\n')}\n`));
   if (options['yes'] !== true) {
     if (!context.stdin.isTTY)
       throw new AppError({

@@ -3,7 +3,7 @@ import { removeVolume } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { volumeNameIn } from '../volume-name.ts';
-import { noteIgnoredLink } from '../application/links.ts';
+import { noteIgnoredLink } from '../application/server.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';

@@ -10,6 +10,7 @@ export const volumeCommand: Definition = defineGroup({
     backup: async () => (await import('./backups/volume-data.ts')).volumeBackupCommand,
     create: async () => (await import('./volume-create.ts')).volumeCreateCommand,
     inspect: async () => (await import('./inspect.ts')).volumeInspectCommand,
+    kept: async () => (await import('./volume-ls.ts')).volumeKeptCommand,
     ls: async () => (await import('./volume-ls.ts')).volumeLsCommand,
     move: async () => (await import('./backups/volume-data.ts')).volumeMoveCommand,
     promote: async () => (await import('./volume-promote.ts')).volumePromoteCommand,

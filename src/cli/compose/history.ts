@@ -15,6 +15,7 @@ import { formatTable } from '../print/table.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 import { revisionArgument, wordOf } from './options.ts';
+import { forShell } from '../application/hints.ts';
 
 /** Lists deployments, the newest first: a line for each change. With a revision, shows its deployment and the log. */
 export async function history(
@@ -46,7 +47,10 @@ export async function history(
   const [failed] = all;
   if (failed?.number === null)
     await context.err.write(
-      `To see why a push has made no revision: flotilla git logs ${project} ${failed.run}\n`,
+      forShell(
+        context,
+        `To see why a push has made no revision: flotilla git logs ${project} ${failed.run}\n`,
+      ),
     );
 }
 

@@ -137,6 +137,11 @@ function composeProgram(context: CliContext, args: readonly string[] = []): Comm
     refuseGlobalFlags(flags(), name);
     refuseFlags(command);
     settings = await resolveSettings(context, flags(), name);
+    if (
+      (context.env['DOCKER_CONTEXT'] || context.env['DOCKER_HOST']) &&
+      !['ls', 'version'].includes(name)
+    )
+      (await import('../application/compose-beside-link.ts')).warnOfOtherName(context, flags());
     if ((context.env['PWD'] ?? context.cwd) === context.cwd) return;
     const { linkedName } = await import('./linked-name.ts');
     settings = { ...settings, ...(await linkedName(context, flags(), name)) };

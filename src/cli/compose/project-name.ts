@@ -216,10 +216,10 @@ export async function warnIfUnknown(
   await context.err.write(`warning: no application is named ${name}; ${hint}\n`);
 }
 
-/** Says where else the application may be. A linked server's hints name `compose`, which doesn't follow the link. */
+/** Says where else the application may be. `compose` doesn't follow the link. */
 async function whereElse(context: CliContext, client: ApiClient): Promise<string> {
   const server = (await import('../application/links.ts')).findLink(context)?.server;
   if (server == null || client.machine !== undefined) return 'flotilla compose ls lists them';
-  const option = server.includes('://') ? '--host' : '--context';
-  return `for the server of this checkout, write ${option} ${server} before \`compose\``;
+  const { optionFor } = await import('../application/server.ts');
+  return `for the server of this checkout, write ${optionFor(server)} before \`compose\``;
 }

@@ -17,12 +17,17 @@ import {
   storyOf,
 } from '../../model/history/story.ts';
 import { plainLine } from './plain-text.ts';
+import type { FitAdvice } from './status-text.ts';
 import { formatTable } from './table.ts';
 
 const requestsMax = 10;
 
 /** The load, what has happened, and examples of bad requests. Times are local, as in the flags. */
-export function historyText(history: History, project: string | undefined): string {
+export function historyText(
+  history: History,
+  project: string | undefined,
+  fit: FitAdvice = String,
+): string {
   const story = storyOf(history);
   const rows = story.map(({ timeMs, endMs, text }) => [
     timeText(timeMs),
@@ -32,7 +37,7 @@ export function historyText(history: History, project: string | undefined): stri
   const notes = [
     ...history.missing.map(missingText),
     ...(history.isPartial ? ['Some events are left out. Choose a shorter period to see all.'] : []),
-    ...(project === undefined ? [] : logsHint(project, story)),
+    ...(project === undefined ? [] : logsHint(project, story).map(fit)),
   ];
   return [
     `From ${timeText(history.startMs)} to ${timeText(history.untilMs)}:\n`,

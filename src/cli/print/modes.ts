@@ -1,6 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import type { CliContext, Output } from '../context.ts';
 import { createProgressPrinter, type ProgressMode, type ProgressPrinter } from './progress.ts';
+import { forShell } from '../application/hints.ts';
 
 /** How to print, derived from flags, environment and terminal by the rules of Docker Compose. */
 export type PrintModes = {
@@ -62,7 +63,7 @@ export function printModes(
 }
 
 export function progressPrinter(context: CliContext, modes: PrintModes, title: string): ProgressPrinter {
-  return createProgressPrinter({
+  const printer = createProgressPrinter({
     mode: modes.progress,
     out: modes.target,
     title,
@@ -70,4 +71,11 @@ export function progressPrinter(context: CliContext, modes: PrintModes, title: s
     nowMs: context.nowMs,
     isDryRun: modes.isDryRun,
   });
+  return {
+    ...printer,
+    event: (event) =>
+      printer.event(
+        event.kind === 'warning' ? { ...event, message: forShell(context, event.message) } : event,
+      ),
+  };
 }

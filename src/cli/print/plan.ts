@@ -24,7 +24,7 @@ function hasChanges({ objects, services, jobs = [], sent = [] }: Plan): boolean 
   return objects.length + services.length + jobs.length > 0 || sent.some((one) => !one.isCopy);
 }
 
-export function planText(plan: Plan): string {
+export function planText(plan: Plan, flag: string = '--plan'): string {
   const running =
     plan.runningRevision === undefined
       ? []
@@ -55,7 +55,7 @@ export function planText(plan: Plan): string {
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.map((line) => `${plainText(line)}\n`).join(''))
     .join('\n');
-  return `${text}\nNothing was changed. To apply these changes, run the command without --plan.\n`;
+  return `${text}\nNothing was changed. To apply these changes, run the command without ${flag}.\n`;
 }
 
 const imageActions = {

@@ -6,8 +6,11 @@ import { mountLines } from './mount-table.ts';
 import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
 
+/** Fits the commands in a piece of advice to the user's shell. */
+export type FitAdvice = (advice: string) => string;
+
 /** A table of the applications, and a paragraph for each problem. */
-export function statusText(status: ClusterStatus, nowMs: number): string {
+export function statusText(status: ClusterStatus, nowMs: number, fit: FitAdvice = String): string {
   const { applications, problems, nodes, silences = [] } = status;
   const rows = applications.map((application) => {
     const { name, running, desired, urls } = application;
@@ -22,7 +25,7 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
     usage === null && !isDown(hostname) ? hostname : [],
   );
   const notes = [
-    ...(status.protection === undefined ? [] : protectionLines(status.protection, nowMs)),
+    ...(status.protection === undefined ? [] : protectionLines(status.protection, nowMs, fit)),
     ...(silent.length === 0
       ? []
       : [`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`]),
@@ -32,8 +35,8 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
   ];
   return [
     rows.length === 0 ? 'No applications.\n' : table,
-    ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
-    ...serverErrorTexts(status),
+    ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs, fit)),
+    ...serverErrorTexts(status).map(fit),
     ...(status.mounts === undefined ? [] : [`${mountLines(status.mounts).join('\n')}\n`]),
     ...(notes.length === 0 ? [] : [notes.map((line) => `${plainLine(line)}\n`).join('')]),
   ].join('\n');
@@ -54,6 +57,7 @@ function serverErrorTexts({
 function protectionLines(
   { hasData = true, unsaved, warnings = [], provedMs, risks }: Protection,
   nowMs: number,
+  fit: FitAdvice,
 ): string[] {
   const ofBackups = [
     `Data without a scheduled backup: ${unsaved.join(', ') || 'none'}`,
@@ -66,7 +70,7 @@ function protectionLines(
     ...(hasData || risks.length > 0
       ? [`Nodes that it can't do without:${risks.length === 0 ? ' none' : ''}`]
       : []),
-    ...risks.map((one) => `    ${riskText(one)}`),
+    ...risks.map((one) => `    ${fit(riskText(one))}`),
   ];
 }
 
@@ -93,7 +97,11 @@ function stateOf(
 }
 
 /** A paragraph for each. A problem does not repeat the fix of its cause. */
-export function problemTexts(problems: readonly ClusterProblem[], nowMs: number): string[] {
+export function problemTexts(
+  problems: readonly ClusterProblem[],
+  nowMs: number,
+  fit: FitAdvice = String,
+): string[] {
   const byId = new Map<string | undefined, ClusterProblem>(problems.map((one) => [one.id, one]));
   return problems.map((problem) => {
     const { severity, sinceMs, fix } = problem;
@@ -103,7 +111,7 @@ export function problemTexts(problems: readonly ClusterProblem[], nowMs: number)
     return [
       `${mark} ${subjectText(problem)} (${severity}, for ${spanOf(nowMs - sinceMs)}${silenced})`,
       `    ${causeText(problem)}`,
-      ...(fix === cause?.fix ? [] : [`    fix: ${fix}`]),
+      ...(fix === cause?.fix ? [] : [`    fix: ${fit(fix)}`]),
       ...(cause === undefined ? [] : [`    follows from the problem of ${subjectText(cause)}`]),
     ]
       .map((line) => `${plainLine(line)}\n`)

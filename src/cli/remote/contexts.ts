@@ -2,8 +2,9 @@ import { dirname } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord, type JsonRecord, recordIn, textIn } from '../../base/record.ts';
 import { sha256Hex } from '../../base/sha256.ts';
-import { pathExistsSync } from '../../os/sync-files.ts';
+import { listDirSync, pathExistsSync } from '../../os/sync-files.ts';
 import { dockerConfigPath, readDockerConfig, readJson } from '../docker-config.ts';
+import { compareText } from '../../base/compare-text.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -17,7 +18,14 @@ export type StoredContext = {
 };
 
 /** `caFile`: the only certificates to trust. */
-export type Remote = { readonly address: string; readonly origin: string; readonly caFile?: string };
+export type Remote = {
+  readonly address: string;
+  readonly origin: string;
+  readonly caFile?: string;
+  /** The IP address of another manager, to connect to in place of the address's host. */
+  readonly via?: string;
+  readonly connectMs?: number;
+};
 
 /** Whether an option or a variable names the machine. They beat a link and `context use`. */
 export function isMachineGiven(env: Env): boolean {
@@ -25,7 +33,7 @@ export function isMachineGiven(env: Env): boolean {
 }
 
 /** The file in which Flotilla keeps something of its own beside Docker's contexts. */
-export function ownFileOf(env: Env, part: 'links' | 'tokens', key: string): string {
+export function ownFileOf(env: Env, part: 'links' | 'managers' | 'tokens', key: string): string {
   return `${dirname(dockerConfigPath(env))}/flotilla/${part}/${sha256Hex(key)}.json`;
 }
 
@@ -105,4 +113,15 @@ export function noSuchContext(name: string): AppError {
     message: `context "${name}" does not exist`,
     hint: 'flotilla context ls',
   });
+}
+
+export function storedContexts(env: Env): StoredContext[] {
+  const dir = storeDir(env, 'meta');
+  const stored = listDirSync(dir).flatMap((one) => readContext(`${dir}/${one}`) ?? []);
+  return stored.toSorted((a, b) => compareText(a.name, b.name));
+}
+
+/** The names of the contexts for other machines. */
+export function remoteContextNames(env: Env): string[] {
+  return storedContexts(env).flatMap((one) => (isRemote(one.host) ? one.name : []));
 }

@@ -1,12 +1,17 @@
 import { createClient } from '../../api/client.ts';
 import type { HttpTransport } from '../../wire/http-client.ts';
 import type { ApiClient, CliContext } from '../context.ts';
-import { announcing } from './announce.ts';
+import { announcing, note } from './announce.ts';
 import { asUser } from './as-user.ts';
-import { currentContextName, defaultContext, type Remote } from './contexts.ts';
+import { currentContextName, defaultContext, type Remote, storedContexts } from './contexts.ts';
 import { tokenOf } from './tokens.ts';
+import { fallingBack, type Route } from './fall-back.ts';
+import { learnManagers, type Managers, managersOf } from './managers.ts';
 
-type Context = Pick<CliContext, 'env' | 'err' | 'messages'>;
+type Context = Pick<CliContext, 'env' | 'err' | 'messages' | 'managers'>;
+
+/** How long a manager may take to accept a connection if another one could be tried. */
+const connectMs = 4000;
 
 /** By origin and address. All parts of a command share one connection, and name the machine once. */
 const clients = new Map<string, Promise<ApiClient>>();
@@ -33,10 +38,60 @@ async function open(
   const [own, exported] = [tokenOf(env, name), env['FLOTILLA_ACCESS_TOKEN']];
   if (own !== null && exported && exported !== own)
     warn(`FLOTILLA_ACCESS_TOKEN is not used, because context ${name} has its own token`);
-  const { send, host } = await transportOf(remote, env);
-  const client = createClient(asUser(send, { FLOTILLA_ACCESS_TOKEN: own ?? exported }, warn));
+  const routeTo = async (to: Remote): Promise<Route> => {
+    const { send: plain, host } = await transportOf(to, env);
+    const send = asUser(plain, { FLOTILLA_ACCESS_TOKEN: own ?? exported }, warn);
+    // Over TLS, the certificate has proved that the server may have the token.
+    return { host: to.via ?? host, send, probe: isSsh(to.address) ? plain : send };
+  };
+  const usual = learning(await routeTo(remote), name, context);
+  const known = context.managers?.mayFallBack === true ? managersOf(env, name) : null;
+  const send =
+    known === null
+      ? usual.send
+      : fallingBack(
+          {
+            clusterId: known.clusterId,
+            own: learning(await routeTo({ ...remote, connectMs }), name, context),
+            others: await Promise.all(
+              standIns(env, remote, known).map((one) => routeTo({ ...one, connectMs })),
+            ),
+            last: usual,
+          },
+          (line) => note(context, line),
+        );
+  const { host } = usual;
   const title = name === defaultContext || name === host ? host : `${name} (${host})`;
-  return announcing({ ...client, remoteHost: host }, title, context);
+  return announcing({ ...createClient(send), remoteHost: host }, title, context);
+}
+
+/** Has a context learn its other managers once its own server has answered. */
+function learning(route: Route, name: string, { env, managers }: Context): Route {
+  if (managers === undefined || name === defaultContext) return route;
+  const send: HttpTransport = async (request) => {
+    const response = await route.send(request);
+    if (response.status === 200) managers.learned ??= learnManagers(env, name, createClient(route.send));
+    return response;
+  };
+  return { ...route, send };
+}
+
+/** The user's other contexts for the cluster come first, because the managers' own addresses may be private. */
+function standIns(env: Context['env'], remote: Remote, { clusterId, addresses }: Managers): Remote[] {
+  const contexts = storedContexts(env).filter(
+    ({ name, host }) =>
+      [host, remote.address].every(isSsh) &&
+      host !== remote.address &&
+      managersOf(env, name)?.clusterId === clusterId,
+  );
+  return [
+    ...contexts.map(({ name, host }) => ({ address: host, origin: `context ${name}` })),
+    ...addresses.map((via) => ({ ...remote, via })),
+  ];
+}
+
+function isSsh(address: string): boolean {
+  return address.startsWith('ssh://');
 }
 
 async function transportOf(
@@ -45,6 +100,7 @@ async function transportOf(
 ): Promise<{ readonly send: HttpTransport; readonly host: string }> {
   if (remote.address.startsWith('https://'))
     return (await import('./tls-transport.ts')).tlsTransport(remote);
-  const target = (await import('./address.ts')).sshTargetOf(remote.address, remote.origin);
+  const named = (await import('./address.ts')).sshTargetOf(remote.address, remote.origin);
+  const target = { ...named, host: remote.via ?? named.host, connectMs: remote.connectMs };
   return { send: (await import('./ssh-transport.ts')).sshTransport(target, env), host: target.host };
 }

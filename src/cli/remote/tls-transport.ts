@@ -15,6 +15,8 @@ export async function tlsTransport({
   address,
   origin,
   caFile,
+  via,
+  connectMs = connectMsMax,
 }: Remote): Promise<{ readonly send: HttpTransport; readonly host: string }> {
   const url = httpsUrlOf(address, origin);
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
@@ -27,14 +29,14 @@ export async function tlsTransport({
     const name = isIP(host) === 0 ? { servername: host } : {};
     const socket = connect({
       // As in browsers and curl (RFC 6761). The system's resolver may not know these names.
-      host: host.endsWith('.localhost') ? 'localhost' : host,
+      host: via ?? (host.endsWith('.localhost') ? 'localhost' : host),
       port: Number(url.port || 443),
       rejectUnauthorized: true,
       ...name,
       ...trust,
     });
     const giveUp = (): void => void socket.destroy(new Error('it does not respond'));
-    socket.setNoDelay(true).setKeepAlive(true, 15_000).setTimeout(connectMsMax, giveUp);
+    socket.setNoDelay(true).setKeepAlive(true, 15_000).setTimeout(connectMs, giveUp);
     return socket.once('secureConnect', () => socket.setTimeout(0));
   };
   const unreachable = (cause: unknown): AppError =>

@@ -24,6 +24,7 @@ import { serviceNameOf } from '../../model/services/names.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isEqual } from '../../base/record.ts';
 import { limits } from '../../base/limits.ts';
+import { applicationOf, withApplication } from '../application/application.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 type Resolving = { readonly resolveImage?: 'always' | 'never' };
@@ -216,6 +217,21 @@ async function runScale({ args: given, options }: Parsed, context: CliContext): 
       await context.out.write(`${serviceNameOf(service)} scaled to ${replicas}\n`);
     },
   );
+}
+
+export const appScaleCommand: Definition = defineCommand('app scale', runAppScale, (command) =>
+  withApplication(command)
+    .description('Set how many containers services have')
+    .argument('<service=replicas...>'),
+);
+
+async function runAppScale({ args, options }: Parsed, context: CliContext): Promise<void> {
+  const replicas = Object.fromEntries(args.map(scaleOf).map((one) => [one.name, one.replicas]));
+  const input = { project: await applicationOf(context, options), body: { replicas } };
+  const client = await context.daemon();
+  await change(context, options, (signal) => client.events(scaleProject, input, signal), 'scale');
+  for (const [name, count] of Object.entries(replicas))
+    await context.out.write(`${name} scaled to ${count}\n`);
 }
 
 function scaleOf(given: string): { readonly name: string; readonly replicas: number } {

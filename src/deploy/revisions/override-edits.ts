@@ -54,7 +54,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
     throw new AppError({
       code: 'INGRESS_NO_ROUTE',
       message: `the override file of ${projectName} has no route for ${host}`,
-      hint: "flotilla ingress ls lists the routes; remove one of the application's own files there",
+      hint: "flotilla domain ls lists the routes; remove one of the application's own files there",
     });
   }
   const text = withRoute(present.text, {

@@ -57,7 +57,7 @@ export async function renewNow(
     throw new AppError({
       code: 'DAEMON_NOT_PERMITTED',
       message: `no project of ${user.name} serves ${host} over HTTPS`,
-      hint: 'flotilla ingress ls',
+      hint: 'flotilla domain ls',
     });
   const certified = certificateNeeds(records.read()).get(host)?.certified ?? host;
   if (certified !== host)
@@ -73,7 +73,7 @@ export async function renewNow(
     await waitUntil(isOver, (listener) => store.onCommit(listener), { clock, msMax: orderMsMax });
     const waiting = {
       message: 'the order has not ended yet, and continues',
-      hint: 'flotilla ingress ls',
+      hint: 'flotilla domain ls',
     };
     const problem = isOver() ? statusNow().problem : waiting;
     if (problem !== null) throw notRenewed(host, problem);
@@ -87,7 +87,7 @@ function renewable(view: View, host: string, nowMs: number): CertificateStatus {
   throw new AppError({
     code: 'TRUST_NO_CERTIFICATE',
     ...(status === undefined
-      ? { message: `no route serves ${host} over HTTPS`, hint: 'flotilla ingress ls' }
+      ? { message: `no route serves ${host} over HTTPS`, hint: 'flotilla domain ls' }
       : {
           message: `the certificate of ${host} is from a secret`,
           hint: 'put a new certificate into the secret, and deploy again',

@@ -112,7 +112,7 @@ function readApplication(value: unknown, refuse: Refuse): string {
     ['moved_from'],
     value,
     'the name of an application',
-    '`flotilla ingress ls` shows which one has the host',
+    '`flotilla domain ls` shows which one has the host',
   );
   return '';
 }

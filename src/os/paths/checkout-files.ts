@@ -1,6 +1,6 @@
 import { lstatSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { withParents } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { readBeginning } from '../files.ts';
@@ -47,6 +47,32 @@ export async function headOf(dir: string, env: Environment): Promise<Head | null
   ]);
   const [commit = '', author = '', subject = ''] = shown.split('\n');
   return commit === '' ? null : { commit, author, subject, hasChanges: edits !== '' };
+}
+
+/** The URLs of a checkout's remotes, and its first commits unless it is shallow. Errors: CLI_CHECKOUT. */
+export async function ancestryOf(
+  dir: string,
+  env: Environment,
+): Promise<Readonly<Record<'urls' | 'roots', readonly string[]>>> {
+  if (!hasRepository(dir)) return { urls: [], roots: [] };
+  const [remotes, shallow, roots] = await Promise.all([
+    git(dir, env, ['remote', '--verbose']),
+    git(dir, env, ['rev-parse', '--is-shallow-repository']),
+    git(dir, env, ['rev-list', '--max-parents=0', '--ignore-missing', 'HEAD', '--']),
+  ]);
+  return {
+    urls: remotes.match(/(?<=\t).+(?= \(fetch\))/g) ?? [],
+    roots: shallow.trim() === 'true' ? [] : (roots.match(/\w+/g) ?? []),
+  };
+}
+
+/** The same directory in the repository's main worktree; null if there is none. Errors: CLI_CHECKOUT. */
+export async function inMainWorktree(dir: string, env: Environment): Promise<string | null> {
+  if (!hasRepository(dir)) return null;
+  const [common = '', prefix = ''] = (
+    await git(dir, env, ['rev-parse', '--git-common-dir', '--show-prefix'])
+  ).split('\n');
+  return basename(common) === '.git' ? resolve(dir, dirname(common), prefix) : null;
 }
 
 function hasRepository(dir: string): boolean {

@@ -6,6 +6,8 @@ export type SshTarget = {
   readonly user: string | null;
   readonly host: string;
   readonly port: number | null;
+  /** How long the server may take to accept the connection. */
+  readonly connectMs?: number | undefined;
 };
 
 export type SshStream = {
@@ -15,7 +17,7 @@ export type SshStream = {
   readonly ended: Promise<{ readonly code: number; readonly said: string }>;
 };
 
-const options = ['-T', '-oConnectTimeout=30', '-oServerAliveInterval=15', '-oClearAllForwardings=yes'];
+const options = ['-T', '-oServerAliveInterval=15', '-oClearAllForwardings=yes'];
 const saidCharsMax = 2000;
 
 /**
@@ -23,13 +25,14 @@ const saidCharsMax = 2000;
  * process, because its input does.
  */
 export function runOverSsh(
-  { user, host, port }: SshTarget,
+  { user, host, port, connectMs = 30_000 }: SshTarget,
   command: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): SshStream {
   refuseOnWindows('a connection over ssh');
   const words = [
     ...options,
+    `-oConnectTimeout=${Math.ceil(connectMs / 1000)}`,
     ...(user === null ? [] : ['-l', user]),
     ...(port === null ? [] : ['-p', String(port)]),
   ];

@@ -82,7 +82,7 @@ export function RecentBackups(): ReactNode {
             {rows.length === 0 && (
               <li className="muted">
                 <span>
-                  Nothing is backed up. <Link href="/backups">Schedule a backup</Link>
+                  No backups are scheduled. <Link href="/backups">Schedule a backup</Link>
                 </span>
               </li>
             )}

@@ -97,7 +97,7 @@ test('a preview gets the files of its branch in a directory of its own, which go
 test('`down -v` names the directory that stays, which is listed and can be deleted', async () => {
   await follow('gone', { ...fileOf(1, './data:/data'), 'data/seed': 'seed' });
   await ok('compose -p gone down -v');
-  expect(await ok('git sync gone')).toContain('starts with the files that `down -v` has left');
+  expect(await ok('git sync gone')).toContain('starts with the files that its removal has left');
   expect(await ok('volume ls --kept')).not.toContain(ownDir('gone'));
 
   await ok('git rm gone');

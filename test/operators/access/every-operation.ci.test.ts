@@ -66,6 +66,7 @@ const expectedErrors: Record<string, string[]> = {
   DAEMON_GIT_NOT_FOUND: [
     'listGitPreviews',
     'listGitRuns',
+    'noteCodeOrigin',
     'cancelGitRuns',
     'readGitLog',
     'pauseGitSource',

@@ -1,6 +1,6 @@
 import * as git from '../../../api/git.ts';
 import { listPermits } from '../../../api/permits.ts';
-import { deployUpload, sendUploadFiles } from '../../../api/uploads.ts';
+import { deployUpload, inspectCode, noteCodeOrigin, sendUploadFiles } from '../../../api/uploads.ts';
 import { hideInOptions } from '../hidden-values.ts';
 import { ofProject, type Rule, rule } from '../rule.ts';
 
@@ -25,6 +25,11 @@ export const pipelineRules: readonly Rule[] = [
   ofProject(git.resumeGitSource),
   ofProject(git.cancelGitRuns),
   ofProject(git.readGitLog),
+  ofProject(inspectCode, {
+    show: (code, scope) =>
+      scope.isViewer && code.options ? { ...code, options: hideInOptions(code.options) } : code,
+  }),
+  ofProject(noteCodeOrigin),
   ofProject(deployUpload),
   ofProject(sendUploadFiles),
 ];

@@ -19,6 +19,7 @@ import { applicationOf } from '../../application/application.ts';
 import { findLink } from '../../application/links.ts';
 import { listProjects } from '../../../api/projects.ts';
 import { isTyped } from '../../is-typed.ts';
+import { forShell } from '../../application/hints.ts';
 
 type Source = BackupPlan['source'];
 
@@ -107,7 +108,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
     );
   if (present === undefined && storage !== undefined)
-    await context.err.write(nextSteps(name, plan.source));
+    await context.err.write(forShell(context, nextSteps(name, plan.source)));
 }
 
 /** In a linked checkout, asks before another application's schedule changes. A script only gets a warning. */

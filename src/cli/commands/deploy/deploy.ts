@@ -1,13 +1,14 @@
 import { relative, resolve } from 'node:path';
 import { AppError } from '../../../base/app-error.ts';
 import { readCheckout } from '../../../deploy/upload/read-checkout.ts';
-import { isNoFile } from '../../../model/app-options.ts';
+import type { UploadOrder } from '../../../deploy/upload/send-upload.ts';
+import { isNoFile, mergedAppOptions } from '../../../model/app-options.ts';
 import { pathExistsSync } from '../../../os/sync-files.ts';
 import { appOptionsOf, declareAppOptions } from '../../app-options.ts';
 import {
   type Checkout,
-  checkoutOf,
   linkCheckout,
+  targetOf,
   withApplication,
 } from '../../application/application.ts';
 import { textList, usage } from '../../compose/options.ts';
@@ -19,6 +20,12 @@ import { allLogins } from '../../registry-logins.ts';
 import { failureText } from '../git/run-end.ts';
 import { followRun, type RunEnd } from './follow-run.ts';
 import { trialFlag, trialMsOf } from '../../trial-flag.ts';
+import { forShell } from '../../application/hints.ts';
+import { checkName } from '../../application/check-name.ts';
+import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
+import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
+import { otherTargetNotes } from '../../application/other-target.ts';
+import { note } from '../../remote/announce.ts';
 
 /** Variables, the permits of the files and those of a build may each be missing in turn. */
 const attemptsMax = 5;
@@ -33,6 +40,7 @@ export const deployCommand: Definition = defineCommand('deploy', deploy, (comman
       .option('--profile <name>', "Profiles to enable; '': none", collectText)
       .option('--env-file <file>', "First store this file's variables, as `env set` does", collectText)
       .option(...trialFlag)
+      .option('--dry-run', 'Show the target, the options, the files and the plan, and store nothing')
       .option('--grant', 'Give the application the permits that it lacks (admins only)'),
   ),
 );
@@ -48,7 +56,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   };
   const named = listed('file');
   const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
-  const checkout = await checkoutOf(context, options, isGenerating ? [] : named);
+  const checkout = await targetOf(context, options, isGenerating ? [] : named);
   const { name: project, directory } = checkout;
   const files = isGenerating
     ? named
@@ -57,19 +65,58 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     readCheckout(directory, context.env),
     allLogins(context.env),
   ]);
+  const otherTargets = await otherTargetNotes(context, checkout);
+  const { machine } = await context.daemon();
+  if (machine === undefined) note(context, `${project} on this machine`);
+  else machine.announce(project);
+  for (const line of otherTargets) note(context, line);
+  const known = await knownCodeOf(context, project);
+  const code = {
+    files: files ?? known.files,
+    profiles: given.profiles ?? known.profiles,
+    trialMs: given.trialMs ?? known.trialMs,
+    options: mergedAppOptions(known.options ?? {}, given.options ?? {}),
+  };
+  await checkName(context, checkout, code);
+  const origin = await checkOrigin(context, checkout, known);
+  noteOptions(context, project, code);
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const envFiles = textList(options['envFile']);
+  if (options['dryRun'] === true)
+    return (await import('./dry-run.ts')).printDryRun(context, checkout, { upload, code, envFiles });
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
   const settings = { ...given, files, logins };
+  const end = await runUntilDeployed(context, checkout, {
+    upload,
+    settings,
+    isGranted: options['grant'] === true,
+  });
+  if (origin !== null) await rememberOrigin(context, project, origin);
+  await context.out.write(forShell(context, successText(project, end)));
+  if (machine === undefined)
+    for (const line of [`${project} runs on this machine`, ...otherTargets]) note(context, line);
+}
+
+/** Starts another run whenever the user has supplied what the last one lacked. Errors: DAEMON_GIT_FAILED. */
+async function runUntilDeployed(
+  context: CliContext,
+  checkout: Checkout,
+  {
+    upload,
+    settings,
+    isGranted,
+  }: Pick<UploadOrder, 'upload' | 'settings'> & { readonly isGranted: boolean },
+): Promise<RunEnd> {
+  const project = checkout.name;
   for (let attempt = 1; ; attempt += 1) {
     const end = await followRun(context, { project, upload, settings }, () =>
       linkCheckout(context, checkout),
     );
-    if (end.run.state === 'deployed') return context.out.write(successText(project, end));
+    if (end.run.state === 'deployed') return end;
     const { supplyMissing } = await import('./supply.ts');
     const { isSupplied, hint } = await supplyMissing(context, checkout, {
       run: end.run,
-      isGranted: options['grant'] === true,
+      isGranted,
     });
     if (!isSupplied || attempt === attemptsMax)
       throw new AppError({

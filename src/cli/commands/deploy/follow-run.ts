@@ -8,6 +8,7 @@ import { realRandom } from '../../../os/real-random.ts';
 import { type CliContext, ExitWith } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { reportCancelled } from '../git/run-end.ts';
+import { runLineForShell } from '../../application/hints.ts';
 
 /** `host`: the server, as this machine reaches it. */
 export type RunEnd = Extract<UploadEvent, { kind: 'ended' }> & { readonly host: string };
@@ -52,7 +53,8 @@ async function follow(
       const client = await context.daemon();
       for await (const event of sendUpload(order, { client, signal })) {
         if (event.kind === 'ended') return { ...event, host: client.remoteHost ?? 'localhost' };
-        if (event.kind === 'line') await context.out.write(`${plainLine(event.text)}\n`);
+        if (event.kind === 'line')
+          await context.out.write(`${plainLine(runLineForShell(context, event.text))}\n`);
         else if (run === undefined) {
           run = event.run;
           await onQueued();

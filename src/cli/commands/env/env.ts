@@ -19,6 +19,8 @@ import { readDotenvFiles } from './dotenv-files.ts';
 import { defineAppCommand, isAppName } from '../../application/app-command.ts';
 import { listProjects } from '../../../api/projects.ts';
 import { nearestWord } from '../../../base/nearest.ts';
+import { forShell } from '../../application/hints.ts';
+import { awaitUpload } from '../../application/await-upload.ts';
 
 function declare(command: Command, about: string): Command {
   return command
@@ -128,7 +130,7 @@ async function change(
     const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
     await context.err.write(`warning: no application named ${place.project} is deployed yet${guess}\n`);
   }
-  await context.err.write(`${next[place.set]}\n`);
+  await context.err.write(forShell(context, `${next[place.set]}\n`));
 }
 
 /** Neither the files of the current directory nor the shell's variables have a part in it. */
@@ -140,6 +142,7 @@ async function runApply({ args: [project = ''] }: Parsed, context: CliContext): 
       message: `${project} is not deployed`,
       hint: 'its first deployment uses the stored variables',
     });
+  await awaitUpload(context, project);
   const { up } = await import('../../compose/up.ts');
   await up(context, { projectName: project, isOfRevision: true }, [], { atomic: true });
 }

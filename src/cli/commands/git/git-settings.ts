@@ -14,6 +14,7 @@ import { readTextInput } from '../../open-input.ts';
 import { loginsOf } from '../../registry-logins.ts';
 import { ramInBytes } from '../../../base/units.ts';
 import { trialFlag, trialMsOf } from '../../trial-flag.ts';
+import { forShell } from '../../application/hints.ts';
 
 /** The flags of `git add` and `git update`. */
 export function declareSettings(command: Command): Command {
@@ -98,7 +99,9 @@ export async function putSource(isUpdate: boolean, parsed: Parsed, context: CliC
     noRunBecause &&
       `No run was started, because ${noRunBecause}. To deploy now: flotilla git sync ${project}`,
   ];
-  await context.out.write(lines.flatMap((line) => (line ? [`${line}\n`] : [])).join(''));
+  await context.out.write(
+    forShell(context, lines.flatMap((line) => (line ? [`${line}\n`] : [])).join('')),
+  );
 }
 
 export function queuedText(project: string, run: number): string {

@@ -25,6 +25,7 @@ import { declareSettings, putSource, queuedText } from './git-settings.ts';
 import { failureText, reportCancelled } from './run-end.ts';
 import { listRevisions } from '../../../api/projects.ts';
 import { appVerb } from '../../application/app-command.ts';
+import { forShell, runLineForShell } from '../../application/hints.ts';
 
 const withFormat = (command: Command): Command => command.option(...formatFlag);
 
@@ -214,11 +215,11 @@ async function sync({ args: [project = ''], options }: Parsed, context: CliConte
 async function pause({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   const { continuing } = await (await context.daemon()).call(pauseGitSource, { project });
   await context.out.write(
-    `Pushes to ${project} are not deployed until: flotilla git resume ${project}\n`,
+    forShell(context, `Pushes to ${project} are not deployed until: flotilla git resume ${project}\n`),
   );
   for (const run of continuing)
     await context.err.write(
-      `warning: run ${run} continues; to cancel it: flotilla git cancel ${project}\n`,
+      forShell(context, `warning: run ${run} continues; to cancel it: flotilla git cancel ${project}\n`),
     );
 }
 
@@ -245,7 +246,7 @@ async function printLog(
 ): Promise<void> {
   for await (const event of (await context.daemon()).events(readGitLog, input)) {
     if (event.kind === 'line') {
-      await context.out.write(`${plainLine(event.text)}\n`);
+      await context.out.write(`${plainLine(runLineForShell(context, event.text))}\n`);
       continue;
     }
     const { state } = event.run;

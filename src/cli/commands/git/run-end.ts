@@ -2,6 +2,8 @@ import { AppError } from '../../../base/app-error.ts';
 import { type GitRun, stateText } from '../../../model/git.ts';
 import type { CliContext } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
+import { knownCodeOf } from '../../application/known-code.ts';
+import { rollbackAdvice } from '../../../model/revisions/rollback-advice.ts';
 
 const failureTexts: Readonly<Record<string, string>> = {
   superseded: 'was stopped for a newer commit',
@@ -27,9 +29,10 @@ export async function reportCancelled(
   }
   const deployed = ended.find((one) => one.state === 'deployed');
   if (deployed === undefined) return;
+  const { rollbackRevision } = await knownCodeOf(context, project, { withRollback: true });
   throw new AppError({
     code: 'DAEMON_GIT_FAILED',
     message: `run ${deployed.number} was deployed before it could be cancelled`,
-    hint: `flotilla rollback -p ${project}`,
+    hint: rollbackAdvice(project, rollbackRevision),
   });
 }

@@ -10,6 +10,7 @@ import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { type Columns, listText, type Row } from '../../print/rows.ts';
+import { forShell } from '../../application/hints.ts';
 
 const columns: Columns = {
   URL: 'URL',
@@ -40,7 +41,9 @@ async function runIngressLs({ options }: Parsed, context: CliContext): Promise<v
   });
   await context.out.write(listText(options, { columns, shown, rows: routes.map(rowOf), key: 'URL' }));
   for (const one of problems)
-    await context.err.write(`WARN ${one.code}: ${plainLine(proxyProblemText(one))}\n`);
+    await context.err.write(
+      forShell(context, `WARN ${one.code}: ${plainLine(proxyProblemText(one))}\n`),
+    );
   for (const { host, status } of certificatesOf(routes)) {
     if (status.problem === null) continue;
     const code = status.source === 'secret' ? 'TRUST_CERTIFICATE_EXPIRES' : 'TRUST_NOT_RENEWED';

@@ -11,6 +11,7 @@ import type { Parsed } from '../../define-command.ts';
 import { type Subcommands, verb } from '../../define-group.ts';
 import { collectText } from '../../filters.ts';
 import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../../reset-flag.ts';
+import { forShell } from '../../application/hints.ts';
 
 export const publishCommands: Subcommands = {
   ...verb(
@@ -47,7 +48,9 @@ async function runPublish({ args: [name = ''], options }: Parsed, context: CliCo
   );
   for (const one of warnings) await context.err.write(`warning: ${one}\n`);
   await context.out.write(textOf(publication));
-  await context.err.write('To let someone sign in: flotilla user invite NAME --role admin\n');
+  await context.err.write(
+    forShell(context, 'To let someone sign in: flotilla user invite NAME --role admin\n'),
+  );
 }
 
 async function runStatus({ options }: Parsed, context: CliContext): Promise<void> {
@@ -57,9 +60,12 @@ async function runStatus({ options }: Parsed, context: CliContext): Promise<void
   const { publication } = await (await context.daemon()).call(inspectUiPublication, {});
   if (format === 'json') return context.out.write(`${JSON.stringify(publication)}\n`);
   await context.out.write(
-    publication === null
-      ? 'The web UI is not published. To publish it: flotilla ui publish HOST\n'
-      : textOf(publication),
+    forShell(
+      context,
+      publication === null
+        ? 'The web UI is not published. To publish it: flotilla ui publish HOST\n'
+        : textOf(publication),
+    ),
   );
 }
 

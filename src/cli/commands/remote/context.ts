@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
 import { AppError } from '../../../base/app-error.ts';
-import { compareText } from '../../../base/compare-text.ts';
 import { dockerSocketsOf, runDirOf } from '../../../base/daemon-dirs.ts';
 import { recordIn } from '../../../base/record.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../../os/files.ts';
 import { readConfig, writeConfig } from '../../../os/registry-credentials.ts';
 import { localDaemon } from '../../../os/rootless/own-daemon.ts';
-import { pathExistsSync, listDirSync } from '../../../os/sync-files.ts';
+import { pathExistsSync } from '../../../os/sync-files.ts';
 import { formatFlag, text, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
@@ -21,8 +20,7 @@ import {
   defaultContext,
   findContext,
   noSuchContext,
-  readContext,
-  storeDir,
+  storedContexts,
   type StoredContext,
 } from '../../remote/contexts.ts';
 import { endpointOf, storeCa } from '../../remote/endpoint.ts';
@@ -31,6 +29,7 @@ import { findLink, removeLink } from '../../application/links.ts';
 import { readTextInput } from '../../open-input.ts';
 import { prompt } from '../../prompt.ts';
 import { storeToken, tokenOf } from '../../remote/tokens.ts';
+import { forgetManagers } from '../../remote/managers.ts';
 
 type Env = CliContext['env'];
 
@@ -132,12 +131,6 @@ export function checkNewName(env: Env, name: string): void {
     throw failure(`context "${name}" exists already`, `flotilla context update ${name}`);
 }
 
-export function storedContexts(env: Env): StoredContext[] {
-  const dir = storeDir(env, 'meta');
-  const stored = listDirSync(dir).flatMap((one) => readContext(`${dir}/${one}`) ?? []);
-  return stored.toSorted((a, b) => compareText(a.name, b.name));
-}
-
 async function givenToken(options: Parsed['options'], context: CliContext): Promise<string | null> {
   const file = text(options['tokenFile']);
   if (file === null) return null;
@@ -215,11 +208,13 @@ async function runRemove({ args: names, options }: Parsed, { env, out }: CliCont
     if (name === current) await choose(env, defaultContext);
     for (const part of ['meta', 'tls'] as const) await removeTree(contextDir(env, part, name));
     storeToken(env, name, null);
+    forgetManagers(env, name);
     await out.write(`${name}\n`);
   }
 }
 
-async function runList({ options }: Parsed, { env, out }: CliContext): Promise<void> {
+async function runList({ options }: Parsed, context: CliContext): Promise<void> {
+  const { env, out, err } = context;
   const all = [ownContext(env), ...storedContexts(env)];
   if (options['quiet'] === true) return out.write(all.map((one) => `${one.name}\n`).join(''));
   const format = String(options['format']);
@@ -244,6 +239,12 @@ async function runList({ options }: Parsed, { env, out }: CliContext): Promise<v
   };
   await out.write(
     formatRows(format, { columns, shown: ['Name', 'Description', 'DockerEndpoint'], rows }),
+  );
+  const link = format === 'table' && context.isCalledDocker !== true ? findLink(context) : null;
+  if (link?.server == null) return;
+  const application = link.application === null ? '' : `${link.application} on `;
+  await err.write(
+    `This checkout is linked to ${application}${link.server}. The star is for Docker's commands.\n`,
   );
 }
 

@@ -17,8 +17,8 @@ import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { sshTargetOf } from '../../remote/address.ts';
-import { findContext } from '../../remote/contexts.ts';
-import { checkNewName, storeContext, storedContexts } from './context.ts';
+import { findContext, storedContexts } from '../../remote/contexts.ts';
+import { checkNewName, storeContext } from './context.ts';
 
 /** `version`: that of its Flotilla, if it has one. */
 type Server = {

@@ -6,6 +6,7 @@ import { dataText } from '../../../model/data/data-record.ts';
 import { realClock } from '../../../os/real-clock.ts';
 import type { CliContext } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
+import { forShell } from '../../application/hints.ts';
 
 const pollMs = 250;
 
@@ -19,7 +20,7 @@ export async function reportDrain(
   isWaiting: boolean,
 ): Promise<void> {
   const client = await context.daemon();
-  const say = (line: string): void => void context.err.write(`${plainLine(line)}\n`);
+  const say = (line: string): void => void context.err.write(forShell(context, `${plainLine(line)}\n`));
   let node = await client.call(inspectNode, { node: nodeId });
   const { hostname } = node;
   const moving = (): string =>

@@ -234,7 +234,7 @@ function RollBack({
     <DialogButton
       label={
         <>
-          <Undo2 /> Roll back
+          <Undo2 /> {to.result === 'failed' ? 'Deploy again' : 'Roll back'}
         </>
       }
       title={`Roll back ${project} to revision ${to.number}?`}

@@ -35,7 +35,7 @@ export function BackupsPage(): ReactNode {
       <Loaded result={useSchedules()}>
         {(all) =>
           all.length === 0 ? (
-            <Empty icon={Archive} title="Nothing is backed up">
+            <Empty icon={Archive} title="No backups are scheduled">
               Press “New schedule” to back up an application, a volume or the state of the cluster every
               night.
             </Empty>

@@ -1,0 +1,82 @@
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import type { CliContext } from '../context.ts';
+import { currentContextName, defaultContext } from '../remote/contexts.ts';
+import { findLink } from './links.ts';
+import { type Reach, reachOf } from './reach.ts';
+import { optionFor, serverOf } from './server.ts';
+
+type Shell = Pick<
+  CliContext,
+  'env' | 'cwd' | 'commandNames' | 'typed' | 'isLinkFollowed' | 'application'
+>;
+
+/** The program's name and the next words, unless that name is quoted, an option's value, or run by sudo or ssh. */
+const commandStart =
+  /(?<=^|[\s`(])(?<!(?:\s--?\w[\w-]*|sudo|ssh \S+) )flotilla ([a-z-]+)(?=(?: ([\w-]+))?)/g;
+
+/**
+ * Adds to the commands in a piece of advice what they need in the user's shell to reach the same server and
+ * application as the running command. Never pass it a user's own text, such as a log.
+ */
+export function forShell(shell: Shell, advice: string): string {
+  return advice.replace(commandStart, (start: string, name: string, verb: string | undefined) => {
+    const reach = reachOf(name, verb);
+    if (shell.commandNames?.includes(name) !== true || reach === 'machine' || verb === '--help')
+      return start;
+    return [
+      'flotilla',
+      ...(shell.typed?.config ? ['--config', shellWord(shell.typed.config)] : []),
+      ...serverOption(shell, reach === 'names' && verb === '-p' ? 'link' : reach),
+      name,
+      ...applicationOption(shell, name, verb),
+    ].join(' ');
+  });
+}
+
+/** The same for the hint of an error. */
+export function errorForShell(shell: Shell, error: unknown): unknown {
+  if (!isAppError(error) || error.hint === undefined) return error;
+  const { code, message, at, fact, cause } = error;
+  return new AppError({ code, message, at, fact, cause, hint: forShell(shell, error.hint) });
+}
+
+/** The same for the warnings, hints and sentences of a run's log, but not for a commit's subject or any output. */
+export function runLineForShell(shell: Shell, line: string): string {
+  return /^(?:warning: | {2}hint: |(?!Commit )[A-Z][a-z]* [a-z])/.test(line)
+    ? forShell(shell, line)
+    : line;
+}
+
+function serverOption(shell: Shell, reach: Reach): string[] {
+  const { env, typed } = shell;
+  if (env['FLOTILLA_SOCKET']) return [];
+  const given = typed?.context || typed?.host;
+  if (given) return [optionFor(given)];
+  try {
+    const linked = findLink(shell)?.server;
+    if (linked == null) return [];
+    const { name, source } = serverOf(shell);
+    const meant = source === 'link' ? linked : (name ?? defaultContext);
+    // A variable may have been set for one command only.
+    if (source === 'variable') return meant === linked ? [] : [optionFor(meant)];
+    const current =
+      source === 'link' ? currentContextName({ ...env, DOCKER_CONTEXT: '', DOCKER_HOST: '' }) : meant;
+    const reached = [...(reach === 'context' ? [] : [linked]), ...(reach === 'link' ? [] : [current])];
+    return reached.every((one) => one === meant) ? [] : [optionFor(meant)];
+  } catch (error) {
+    // The advice may be about a context that can't be used.
+    if (isAppError(error)) return [];
+    throw error;
+  }
+}
+
+/** Advice names its application, except for `deploy`, and for the commands of `compose` that show what runs. */
+function applicationOption({ application }: Shell, name: string, verb: string = ''): string[] {
+  if (application === undefined || verb === '-p') return [];
+  const isNeeded =
+    name === 'deploy'
+      ? application.isGiven
+      : name === 'compose' && ['ps', 'logs', 'history'].includes(verb);
+  return isNeeded ? ['-p', application.name] : [];
+}

@@ -1,0 +1,39 @@
+import { inspectCode, type KnownCode } from '../../api/uploads.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import { appOptionRows } from '../../model/app-options.ts';
+import { usualTrialMs } from '../../model/revisions/trial.ts';
+import type { CliContext } from '../context.ts';
+import { note } from '../remote/announce.ts';
+import { orNull } from './or-null.ts';
+
+/** Asks what the server remembers of an application. An older server, or one that refuses, remembers nothing. */
+export async function knownCodeOf(
+  context: CliContext,
+  project: string,
+  { withRollback }: { readonly withRollback?: true } = {},
+): Promise<KnownCode> {
+  const known = await (
+    await context.daemon()
+  )
+    .call(inspectCode, { project, withRollback })
+    .catch(orNull);
+  return known ?? { files: [], profiles: [] };
+}
+
+/** Names the options that a deployment of the application gets, if it has any. */
+export function noteOptions(context: CliContext, project: string, code: KnownCode): void {
+  const words = flagsOf(code);
+  if (words.length > 0) note(context, `Remembered options of ${project}: ${words.join(' ')}`);
+}
+
+/** Writes options as the words of `deploy`. */
+function flagsOf({ files, profiles, trialMs = usualTrialMs, options = {} }: KnownCode): string[] {
+  return [
+    ...files.flatMap((one) => ['--file', one]),
+    ...profiles.flatMap((one) => ['--profile', one]),
+    ...(trialMs === usualTrialMs ? [] : ['--trial', `${trialMs / 1000}s`]),
+    ...appOptionRows.flatMap(({ key, flag }) =>
+      [options[key] ?? []].flat().flatMap((one) => [flag, String(one)]),
+    ),
+  ].map(shellWord);
+}

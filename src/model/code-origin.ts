@@ -1,0 +1,39 @@
+import { listOf, object, type Shape, textLike } from '../base/shape.ts';
+
+/**
+ * The repository that code has come from. `remotes`: the digests of their addresses, which may contain passwords.
+ * `roots`: the first commits of its history; a shallow clone knows none.
+ */
+export type CodeOrigin = Readonly<Record<'remotes' | 'roots', readonly string[]>>;
+
+const hashes = listOf(textLike('a hash', /^[0-9a-f]{40,64}$/));
+export const codeOrigin: Shape<CodeOrigin> = object({ remotes: hashes, roots: hashes });
+
+export const unknownOrigin: CodeOrigin = { remotes: [], roots: [] };
+
+const hashesMax = 20;
+
+/** Two repositories are only unrelated if their remotes differ and their histories share nothing. */
+export function relationOf(one: CodeOrigin, other: CodeOrigin): 'related' | 'unrelated' | 'unknown' {
+  const shares = (key: keyof CodeOrigin): boolean => one[key].some((hash) => other[key].includes(hash));
+  if (shares('remotes') || shares('roots')) return 'related';
+  const hasRemotes = one.remotes.length + other.remotes.length > 0;
+  return hasRemotes && one.roots.length > 0 && other.roots.length > 0 ? 'unrelated' : 'unknown';
+}
+
+/** What is known after a deployment. A fork or a shallow clone adds to it, and an unrelated repository replaces it. */
+export function originAfter(known: CodeOrigin, deployed: CodeOrigin): CodeOrigin {
+  const kept = relationOf(known, deployed) === 'unrelated' ? unknownOrigin : known;
+  const joined = (key: keyof CodeOrigin): string[] =>
+    [...new Set([...kept[key], ...deployed[key]])].slice(-hashesMax);
+  return { remotes: joined('remotes'), roots: joined('roots') };
+}
+
+/** The host and the path of a remote, which are the same for ssh and https. */
+export function remoteName(url: string): string {
+  return url
+    .replace(/^[a-z+]+:\/\/(?:[^/]*@)?([^/]*?)(?::\d+)?\//, '$1/')
+    .replace(/^(?:[^/]*@)?([^/:]+):\/?/, '$1/')
+    .replace(/(?:\.git)?\/?$/, '')
+    .toLowerCase();
+}

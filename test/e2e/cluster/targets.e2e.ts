@@ -1,0 +1,190 @@
+import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { openLab } from '../../lab/lab.ts';
+import { flotilla, type Machine } from '../../lab/machine.ts';
+import { startSwarm } from '../../lab/start-swarm.ts';
+import { runProcess } from '../../run-process.ts';
+import { needDebian } from '../programs.ts';
+
+// A laptop with a daemon of its own, several checkouts, and three servers. The tests build on each other.
+let lab, laptop: Machine, servers: Machine[];
+
+const idle = 'image: busybox, command: sleep 1d, stop_signal: KILL';
+const compose = (name: string, more = '') =>
+  `name: ${name}\nservices: {db: {${idle}, environment: {WHO: ${name}}${more}}}\n`;
+const repository = (name: string) =>
+  `git init -q; git add -A; git commit -qm ${name}; git remote add origin git@git.test:${name}`;
+
+function write(files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(laptop.dir, name)), { recursive: true });
+    writeFileSync(join(laptop.dir, name), text, { mode: 0o755 });
+  }
+}
+
+/** The laptop's `ssh` only enters these machines, so it sends no packets. */
+function reach(hosts: Record<string, Machine>): void {
+  const cases = Object.entries(hosts).map(
+    ([host, { dir }]) => `*"-- ${host} "*) exec ${dir}/shell ${flotilla} system serve-stdio;;`,
+  );
+  write({
+    'tools/ssh': `#!/bin/sh\ncase "$*" in ${cases.join(' ')} esac\necho No route >&2; exit 255\n`,
+  });
+}
+
+async function sh(dir: string, script: string, exitCode = 0): Promise<string> {
+  const env = {
+    HOME: laptop.dir,
+    PATH: `${laptop.dir}/tools:${dirname(flotilla)}:${process.env['PATH']}`,
+    FLOTILLA_ROOT: join(laptop.dir, 'root'),
+    FLOTILLA_RUN: laptop.pathOnHost(join(laptop.dir, 'run')),
+  };
+  const start = () =>
+    spawn('unshare', ['--net', 'sh', '-ec', `exec 2>&1; ${script}`], {
+      cwd: join(laptop.dir, dir),
+      env,
+    });
+  const { code, stdout } = await runProcess(start, { timeoutMs: 120_000 });
+  if (process.env['VERBOSE']) console.log(`${dir}$ ${script}\n${stdout}`);
+  expect(code, `${script}\n${stdout}`).toBe(exitCode);
+  return stdout;
+}
+
+const who = (): Promise<string> =>
+  sh('store', "flotilla exec db sh -c 'echo $WHO' </dev/null 2>/dev/null");
+
+beforeAll(async () => {
+  await needDebian('git=git');
+  lab = await openLab({ nodes: 4, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+  [servers, laptop] = [lab.machines.slice(0, 3), lab.machines[3]];
+  await laptop.ok(['ps']);
+  reach({ prod: servers[0] });
+  write({
+    '.gitconfig': '[user]\nname=Team\nemail=team@example.com',
+    'store/compose.yaml': compose('store'),
+    'store/staging.yaml': compose('store-staging'),
+    'wiki/compose.yaml': compose('wiki', ', container_name: db'),
+    'stranger/compose.yaml': compose('store'),
+  });
+  await sh('store', `${repository('store')}; flotilla context create prod --docker host=ssh://prod`);
+}, 180_000);
+afterAll(() => lab?.close(), 120_000);
+
+describe('a command reaches what its user means', { timeout: 240_000 }, () => {
+  test('a dry run shows the files and the plan, and stores nothing', async () => {
+    expect(await sh('store', 'flotilla --context prod deploy --dry-run')).toContain('  staging.yaml\n');
+    await sh('store', 'flotilla context unlink', 1);
+    await sh('store', 'flotilla --context prod deploy --trial 0');
+    write({
+      'store/compose.yaml': compose(
+        'store',
+        ', hostname: other, x-generate: [KEY], labels: {key: "${KEY:?}"}',
+      ),
+      values: 'A=1',
+    });
+    const state =
+      'flotilla env ls; flotilla app history --format json; flotilla git runs --format {{.State}}';
+    const before = await sh('store', state);
+    expect(await sh('store', 'flotilla deploy --dry-run --env-file ../values')).toMatch(
+      /--trial 0s.*hostname/s,
+    );
+    expect(await sh('store', `git checkout -q .; ${state}`)).toBe(before);
+  });
+
+  test("a service comes before another application's container, and before the laptop's", async () => {
+    await sh('wiki', 'flotilla --context prod deploy; flotilla compose up -d');
+    expect(await who()).toBe('store\n');
+    expect(await sh('store', 'flotilla restart db')).toMatch(
+      /db on this machine.*db on prod.*store-db-1/s,
+    );
+    await laptop.ok('run -d --name mine --stop-signal KILL busybox sleep 1d'.split(' '));
+    expect(await sh('store', 'flotilla exec mine echo here')).toBe('here\n');
+  });
+
+  test('scaling, copying and the kept volumes follow the link', async () => {
+    await sh(
+      'store',
+      'flotilla app scale db=2; flotilla app cp staging.yaml db:/; flotilla volume kept',
+    );
+    await sh('store', 'flotilla app cp db:/staging.yaml - | flotilla app cp -a --index 2 - db:/tmp/');
+    expect(await servers[0].ok(['exec', 'store-db-2', 'cat', '/tmp/staging.yaml'])).toContain(
+      'store-staging',
+    );
+  });
+
+  test('a file with another name needs -p, and other disagreements warn', async () => {
+    expect(await sh('store', 'flotilla deploy -f staging.yaml', 1)).toContain('add -p store-staging');
+    await sh('store', 'flotilla deploy -f staging.yaml -p store-staging');
+    expect(await sh('store', 'COMPOSE_PROJECT_NAME=wiki flotilla deploy')).toContain('NAME is wiki');
+    expect(await who()).toBe('store\n');
+    await sh('.', 'git clone -q store second; cd second; flotilla --context prod deploy -p second');
+    expect(await sh('second', 'flotilla deploy')).toContain('deployed as second');
+    expect(await sh('second', 'flotilla --context prod compose ps')).toContain('compose -p second');
+  });
+
+  test('an unrelated repository needs -p, but a shallow clone goes on', async () => {
+    await sh(
+      '.',
+      'git clone -q --depth 1 file://$PWD/store shallow; cd shallow; flotilla --context prod deploy',
+    );
+    expect(await sh('stranger', `${repository('other')}; flotilla --context prod deploy`, 1)).toContain(
+      'CLI_OTHER_APPLICATION',
+    );
+    await sh('stranger', 'flotilla --context prod deploy -p store');
+    await sh('store', 'flotilla deploy');
+  });
+
+  test("a worktree's deployment to the laptop ends with the command for its repository's server", async () => {
+    await sh(
+      'store',
+      'git worktree add -q ../hotfix; sed -i "1d; s/WHO: store/WHO: fixed/" ../hotfix/compose.yaml',
+    );
+    const output = await sh('hotfix', 'flotilla deploy');
+    expect(output).toMatch(/^hotfix on this machine/);
+    expect(await who()).toBe('store\n');
+    await sh('hotfix', /instead: (.*)\n$/.exec(output)[1]);
+    expect(await who()).toBe('fixed\n');
+  });
+
+  test("a rollback's hint can be typed twice", async () => {
+    const [hint] = /flotilla rollback.*/.exec(await sh('store', 'flotilla git cancel', 1));
+    await sh('store', `${hint}; ${hint}`);
+    expect([hint, await who()]).toEqual([expect.stringMatching(/ \d+$/), 'store\n']);
+  });
+
+  test('a change of settings waits for a rollout', async () => {
+    write({
+      'second/compose.yaml': compose('store', ', healthcheck: {test: sleep 5, interval: 1s}'),
+      'more.yaml': 'services: {db: {hostname: later}}',
+    });
+    const deploying = sh('second', 'flotilla deploy');
+    await expect
+      .poll(() => servers[0].ok(['ps']), { timeout: 60_000, interval: 500 })
+      .toContain('health');
+    await Promise.all([deploying, sh('second', 'flotilla override set ../more.yaml')]);
+    expect(await servers[0].ok('compose -p second exec -T db hostname'.split(' '))).toBe('later\n');
+  });
+
+  test("without its own server, a context uses another manager of the same cluster, but not for Docker's commands", async () => {
+    await startSwarm(servers);
+    await servers[0].ok(['node', 'promote', 'node2', 'node3']);
+    const voters = async () =>
+      (await servers[0].ok(['store', 'members', '--format', 'json'])).match(/"voter"/g);
+    await expect.poll(voters, { timeout: 60_000, interval: 500 }).toHaveLength(3);
+    await laptop.ok(['swarm', 'init']);
+    await sh('store', 'flotilla env set A=1');
+    await servers[0].powerOff();
+    reach({ [servers[1].address]: laptop });
+    expect(await sh('store', 'flotilla env set A=2', 4)).toContain('another cluster');
+    reach({ [servers[2].address]: servers[2] });
+    expect(await sh('store', 'flotilla status || true')).toMatch(/another manager.*store-staging/s);
+    expect(await sh('store', 'flotilla env ls')).toMatch(/^A +1/m);
+    await expect
+      .poll(() => sh('store', 'flotilla env set A=3'), { timeout: 60_000 })
+      .toContain('another manager');
+    for (const line of ['--context prod ps', '--host ssh://prod status'])
+      await sh('store', `flotilla ${line}`, 4);
+  });
+});
