@@ -89,6 +89,8 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
   scope.signal.addEventListener('abort', abort);
   try {
     if (scope.signal.aborted) return;
+    // A large deployment takes several commits, and the first ones lack its services.
+    const desiredFrom = store.view().revision;
     const desired =
       scope.goal === 'removed' || scope.goal === 'stopped' || scope.goal === 'created'
         ? []
@@ -106,7 +108,8 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
       yield* warningsOf(commit.view, commit.events);
       for (const { projectName: of, message } of stopFailuresIn(commit.events))
         if (of === projectName) yield { kind: 'warning', code: 'AGENT_HOOK_FAILED', message };
-      if (release === null) refuseIfOverruled(commit.view, scope, desired);
+      if (release === null && commit.view.revision >= desiredFrom)
+        refuseIfOverruled(commit.view, scope, desired);
       if (await pace(() => isOver(commit.view))) return;
     }
     if (isAppError(end.signal.reason)) throw end.signal.reason;
