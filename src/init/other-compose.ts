@@ -1,6 +1,6 @@
 import { isAppError } from '../base/app-error.ts';
 import { textIn } from '../base/record.ts';
-import { databaseFamilyOf } from '../model/data/database-files.ts';
+import { databaseNamed } from '../model/data/databases.ts';
 import { writtenServices } from '../spec/print/add-to-file.ts';
 import { generate } from './generate.ts';
 import { type Folder, pathsIn } from './recipe.ts';
@@ -30,16 +30,16 @@ export function unrelatedFile(top: Folder, path: string, dir?: string): Unrelate
     /"\.\.?\/?[:"]/.test(JSON.stringify(service['volumes'] ?? ''));
   if (services.length === 0 || services.some(usesSources)) return null;
   const images = services.map((one) => textIn(one, 'image'));
-  const isForLaptop = images.every((one) => databaseFamilyOf(one) !== null || tools.test(one));
+  const isForLaptop = images.every((one) => databaseNamed(one) !== undefined || tools.test(one));
   const title = projectTitle(top, { dir, isForLaptop });
   if (title === null) return null;
-  const databases = new Set(images.flatMap((one) => kinds[databaseFamilyOf(one) ?? ''] ?? []));
+  const databases = new Set(images.flatMap((one) => kinds[databaseNamed(one)?.family ?? ''] ?? []));
   if (databases.has('postgres')) databases.delete('mariadb');
   return {
     message:
       `${path} only runs ${[...new Set(images)].slice(0, 5).join(', ')}, ` +
       `and does not build this project (${title})`,
-    isForLaptop: isForLaptop && images.some((one) => databaseFamilyOf(one) !== null),
+    isForLaptop: isForLaptop && images.some((one) => databaseNamed(one) !== undefined),
     flags: databases.size === 0 ? '' : ` --with ${[...databases].join(',')}`,
   };
 }

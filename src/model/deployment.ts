@@ -4,6 +4,7 @@ import type { Project, Service } from './project.ts';
 import type { DeploymentRequest } from './revisions/deployment-record.ts';
 import type { KeptSource, RevisionSource } from './revisions/revision-source.ts';
 import type { UnlistedChange } from './data/placed-files.ts';
+import type { ImageCommand } from './data/database-server.ts';
 
 /** What `compose up` sends to the manager: the canonical project with the contents of its files. */
 export type Deployment = {
@@ -75,6 +76,8 @@ export type PreparedDeployment = Deployment & {
   readonly unlistedChanges?: readonly UnlistedChange[];
   /** Service name → its current image. A different image is a change, even if it has the same name. */
   readonly images?: Readonly<Record<string, PinnedImage>>;
+  /** Image ID → its command, for the images that the leader has, and whose services mount something. */
+  readonly imageCommands?: Readonly<Record<string, ImageCommand>>;
   /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */
   readonly logins?: Readonly<Record<string, string>>;
   /** If it comes from another directory: what the paths there lack. Paths that could not be compared are absent. */

@@ -3,7 +3,7 @@ import { programVersion } from '../../src/base/version.ts';
 import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { refuseSecondServers } from '../../src/cluster/decide/locations/second-servers.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
-import { isDatabaseMount } from '../../src/model/data/database-files.ts';
+import { databaseNamed, isDataDir } from '../../src/model/data/databases.ts';
 import { fc } from '../property.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
 
@@ -167,7 +167,13 @@ test.for([
 
 test('two servers that run on one directory already are updated, and come back after a reboot', () => {
   const always = { ...db, restart: 'always' };
-  const world = worldWith({ a: always, b: always });
+  const world = worldWith({ a: always });
+  // Only a return can still lead to this state, which earlier releases have allowed.
+  const both = fileOf({ a: always, b: always });
+  stop(world, 'a');
+  expect(world.up(both).isRefused).toBe(true);
+  world.up({ ...both, isReturn: true });
+  world.settle();
   expect(world.up(fileOf({ a: always, b: { ...always, command: ['-N', '9'] } })).isRefused).toBe(false);
   world.settle();
   world.reboot();
@@ -204,7 +210,7 @@ test.for([
   ['mysql', '/var/lib/mysql-files', false],
   ['mongo-express', '/data', false],
 ])('%s keeps a database at %s: %s', ([image, target, isDatabase]) => {
-  expect(isDatabaseMount(image, target)).toBe(isDatabase);
+  expect(isDataDir(databaseNamed(image), target)).toBe(isDatabase);
 });
 
 test('however data moves between services, it never has two of them, and every service starts', () => {

@@ -267,7 +267,7 @@ test.for([
 test('an added PostgreSQL offers TLS, and is still known as the server of its files', async () => {
   const { db } = (await run(server, { databases: ['postgres'] })).services;
   expect(db.command.at(-1)).toMatch(/--ssl=on[^]*postgres "\$@"/);
-  expect(serverFilesIn(db, db.volumes[0], 'shop')).toBe('postgres db-data');
+  expect(serverFilesIn({ projectName: 'shop', spec: db }, db.volumes[0])).toBe('postgres db-data');
 });
 
 test('the variable that the code reads is suggested, and an added database can still get it', async () => {

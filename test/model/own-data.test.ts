@@ -75,7 +75,10 @@ test.for([
   [{ image: 'mongo-express' }, false],
 ] as const)('a database with %j is public: %s', ([keys, isPublic]) => {
   expect(
-    publicDatabase('shop', ['db', { image: 'mongo:8', ports: [{ target: 1 }], ...keys }]) !== null,
+    publicDatabase('db', {
+      projectName: 'shop',
+      spec: { image: 'mongo:8', ports: [{ target: 1 }], ...keys },
+    }) !== null,
   ).toBe(isPublic);
 });
 
@@ -88,15 +91,18 @@ test.for([
   [{ image: 'shop-redis:3f2a', build: {} }, true],
   [{ image: 'redis/redis-stack-server' }, true],
 ] as const)('%j counts as a database: %s', ([service, isDatabase]) => {
-  expect(publicDatabase('shop', ['one', { ...service, ports: [{ target: 1 }] }]) !== null).toBe(
-    isDatabase,
-  );
-  expect(serverFilesIn(service, { source: 'files', target: '/data' }, 'shop') !== null).toBe(isDatabase);
+  expect(
+    publicDatabase('one', { projectName: 'shop', spec: { ...service, ports: [{ target: 1 }] } }) !==
+      null,
+  ).toBe(isDatabase);
+  expect(
+    serverFilesIn({ projectName: 'shop', spec: service }, { source: 'files', target: '/data' }) !== null,
+  ).toBe(isDatabase);
 });
 
 test('the server of an application that is named after a database is not a database', () => {
   const service = { image: 'node-postgres-server', build: {}, ports: [{ target: 1 }] };
-  expect(publicDatabase('node-postgres', ['server', service])).toBeNull();
+  expect(publicDatabase('server', { projectName: 'node-postgres', spec: service })).toBeNull();
 });
 
 const pgdata = '/var/lib/postgresql/data';

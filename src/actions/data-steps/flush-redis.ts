@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
@@ -5,6 +6,7 @@ import type { Gap } from '../../model/backups/records.ts';
 import type { ContainerInfo } from '../../model/container.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, runCheck } from './container-command.ts';
+import { databaseNamed } from '../../model/data/databases.ts';
 
 const saveMsMax = 10 * 60_000;
 
@@ -72,7 +74,7 @@ export function saveCommandFor({
   );
   const hasProgram = (pattern: RegExp): boolean => words.some((one) => pattern.test(one));
   const isServer =
-    hasProgram(/(?:^|\/)(?:redis|valkey|keydb|redis-stack)-server$/) ||
+    words.some((one) => databaseNamed('redis')?.programs.includes(basename(one))) ||
     (/(?:^|\/)(?:redis|valkey|keydb|redis-stack(?:-server)?)(?:[:@][^/]*)?$/.test(image) &&
       !hasProgram(/-(?:cli|benchmark)$|^(?:sleep|tail)$/));
   const valueOf = (flag: string): string | undefined =>

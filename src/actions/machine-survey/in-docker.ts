@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isRecord, listIn, recordIn, textIn, textMapIn } from '../../base/record.ts';
-import { isDatabaseMount, programOf } from '../../model/data/database-files.ts';
+import { databaseNamed, isDataDir, programOf } from '../../model/data/databases.ts';
 import {
   boundDevice,
   type Claims,
@@ -136,7 +136,7 @@ async function startsAtBoot(
 function isSameService(claim: WriteClaim, { application, container, target }: Writer): boolean {
   const isSameProgram = programOf(container.image) === programOf(claim.image) && target === claim.target;
   if ((container.service || container.name) !== claim.service)
-    return isSameProgram && isDatabaseMount(claim.image, target);
+    return isSameProgram && isDataDir(databaseNamed(claim.image), target);
   return application.name === claim.projectName || isSameProgram;
 }
 

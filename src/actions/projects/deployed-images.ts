@@ -1,6 +1,6 @@
 import { taskImageOf } from '../../agent/task-image.ts';
 import type { Engine } from '../../engine/engine.ts';
-import type { Deployment } from '../../model/deployment.ts';
+import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { TaskImage } from '../../model/task-object.ts';
 import type { Plan } from '../../model/plan.ts';
 import { wantedImages } from './preflight.ts';
@@ -16,6 +16,22 @@ export async function imageFacts(
     if (image !== null) facts.set(reference, taskImageOf(image));
   }
   return facts;
+}
+
+/** Adds the commands of the pinned images, which tell whether a service with mounts is a database server. */
+export async function withImageCommands(
+  engine: Engine,
+  deployment: PreparedDeployment,
+): Promise<PreparedDeployment> {
+  const { project, images = {} } = deployment;
+  const imageCommands = { ...deployment.imageCommands };
+  for (const [name, { id }] of Object.entries(images)) {
+    const { volumes = [], volumes_from: lenders = [] } = project.services[name] ?? {};
+    if (volumes.length + lenders.length === 0 || Object.hasOwn(imageCommands, id)) continue;
+    const image = await engine.images.get(id);
+    if (image !== null) imageCommands[id] = taskImageOf(image);
+  }
+  return { ...deployment, imageCommands };
 }
 
 /** Images that `up` would pull or build. `settled`: the references that this node needn't have. */

@@ -21,7 +21,7 @@ import { runSourceJob } from '../projects/sources.ts';
 import { settlementsOf } from './settled-options.ts';
 import { overrideOf } from './variables.ts';
 import { badRequest } from '../../base/bad-request.ts';
-import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { databaseNamed } from '../../model/data/databases.ts';
 
 const overridesMax = 1_000;
 
@@ -113,11 +113,7 @@ function refuseOtherFiles(queries: Queries, project: string, kind: DatabaseKind)
     .filter((one) => one.projectName === project && one.serviceName === service)
     .toSorted((a, b) => a.createdMs - b.createdMs)
     .at(-1)?.spec.image;
-  if (
-    volume === undefined ||
-    former === undefined ||
-    databaseFamilyOf(former) === databaseFamilyOf(kind)
-  )
+  if (volume === undefined || former === undefined || databaseNamed(former) === databaseNamed(kind))
     return;
   throw badRequest(
     `volume ${volume.name} still has the files of ${former}`,

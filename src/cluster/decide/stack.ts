@@ -210,7 +210,7 @@ export function decideStack(
   ];
   const rivals = checkStayingWriters(view, deployment, changes);
   if (rivals.every((one) => one.severity !== 'error'))
-    rivals.push(...checkSecondServers(view, changes, { isDeployment: true }));
+    rivals.push(...checkSecondServers(view, changes, deployment));
   if (rivals.some((one) => one.severity === 'error'))
     return { isRefused: true, changes: [], diagnostics: rivals, services: [] };
   const isRecorded = deployment.isReturn !== true;

@@ -5,6 +5,7 @@ import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
+import { factsOf } from '../decide/locations/service-facts.ts';
 
 /** Data that a container with a generated compose file has written outside of its volumes. */
 export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Facts): Iterable<Finding> {
@@ -72,8 +73,9 @@ export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
 /** Databases that a push or `deploy` has published on all addresses. */
 export function* publicDatabases({ view }: Facts): Iterable<Finding> {
   for (const { key: projectName } of recordsOf(view, runRecords))
-    for (const { name, spec, desired } of servicesOfProject(view, projectName)) {
-      const found = desired === 'removed' ? null : publicDatabase(projectName, [name, spec]);
+    for (const service of servicesOfProject(view, projectName)) {
+      const { name, desired } = service;
+      const found = desired === 'removed' ? null : publicDatabase(name, factsOf(view, service));
       if (found !== null)
         yield {
           ...found,

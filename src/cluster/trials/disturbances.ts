@@ -15,9 +15,10 @@ import { allOf, get, servicesOfProject, tasksOfService, type View } from '../sta
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { isReliable, stateOf } from '../view/remote-tasks.ts';
 import { beginningOf } from '../../model/revisions/trial.ts';
-import { runsDatabase } from '../../model/data/database-files.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
 import { keepsProgramSince } from '../decide/releases/same-program.ts';
+import { factsOf } from '../decide/locations/service-facts.ts';
 
 /** How long an application gets to recover from a disturbance. What fails until then is no evidence. */
 export const recoveryMs = 30_000;
@@ -99,7 +100,7 @@ export function supportingServices(
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (isRouted(service)) return false;
-  if (runsDatabase(service.spec, service.projectName)) return true;
+  if (databaseOf(factsOf(view, service)) !== undefined) return true;
   return hasData(view, service) && keepsProgramSince(view, previous, service.name);
 }
 

@@ -2,23 +2,13 @@ import type { Service } from '../../model/project.ts';
 import type { Release } from '../../model/revisions/release.ts';
 import { versionsOf } from '../decide/revisions.ts';
 import { get, type View } from '../state/view.ts';
+import { databases } from '../../model/data/databases.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
-/** By the scheme of a URL, or by the word before `HOST` in the name of a variable. */
-const usualPorts: ReadonlyMap<string, number> = new Map([
-  ['pg', 5432],
-  ['postgres', 5432],
-  ['postgresql', 5432],
-  ['mysql', 3306],
-  ['mysql2', 3306],
-  ['mariadb', 3306],
-  ['redis', 6379],
-  ['rediss', 6379],
-  ['mongodb', 27017],
-  ['amqp', 5672],
-  ['amqps', 5671],
-]);
+const usualPorts: ReadonlyMap<string, number> = new Map(
+  databases.flatMap(({ ports = {} }) => Object.entries(ports)),
+);
 /** Tried if the variables name neither the kind of a database nor its port. */
 const sqlPorts = [5432, 3306];
 const databasesMax = 10;

@@ -35,8 +35,8 @@ export async function* checkCommit(
     note(error, 'services');
   }
   const { services } = loaded.deployment.project;
-  for (const one of Object.entries(services)) {
-    const found = publicDatabase(loaded.deployment.project.name, one);
+  for (const [name, spec] of Object.entries(services)) {
+    const found = publicDatabase(name, { projectName: loaded.deployment.project.name, spec });
     if (found !== null)
       yield { kind: 'warning', message: `${found.cause}; ${found.fix}`, isForEnd: true };
   }

@@ -3,7 +3,7 @@ import { settleOptions } from '../../api/overrides.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { volumePath } from '../../init/steps.ts';
 import { wantedDatabases } from '../../model/app-options.ts';
-import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile } from '../../model/generated-keys.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
@@ -71,7 +71,7 @@ async function* newDatabases(
     const { kind, variable = databaseNames[kind].variable } = wanted;
     const [present] =
       Object.entries(project.services).find(
-        ([, { image = '' }]) => databaseFamilyOf(image) === databaseFamilyOf(kind),
+        ([, { image = '' }]) => databaseNamed(image) === databaseNamed(kind),
       ) ?? [];
     const isUnset = clients.every((one) => project.services[one]?.environment?.[variable] === undefined);
     if (wanted.variable !== undefined && isUnset && databasesIn(override).includes(kind)) {

@@ -5,6 +5,8 @@ import * as databaseRule from '../../model/data/database-files.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
 import { findDatabases } from '../../os/paths/find-databases.ts';
 import { type Mounting, mountsOf } from './project-mounts.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
+import { isDataDir } from '../../model/data/databases.ts';
 
 /** What a laptop keeps to itself until the user names it: its databases, and env files in a mounted directory. */
 export type Withheld = {
@@ -65,9 +67,10 @@ export function screen(
  */
 export function databaseDirsOf(deployment: Mounting): string[] {
   const dirs = mountsOf(deployment).flatMap(({ serviceName, source, target }) => {
-    const image = deployment.project.services[serviceName]?.image ?? '';
-    const isRedis = databaseRule.databaseFamilyOf(image) === 'redis';
-    return databaseRule.isDatabaseMount(image, target) && !isRedis ? source : [];
+    const { name: projectName, services } = deployment.project;
+    const spec = services[serviceName];
+    const database = spec && databaseOf({ projectName, spec });
+    return isDataDir(database, target) && database?.isCache !== true ? source : [];
   });
   return [...new Set(dirs)];
 }

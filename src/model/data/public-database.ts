@@ -1,15 +1,15 @@
-import type { Service } from '../project.ts';
-import { runsDatabase } from './database-files.ts';
+import { databaseOf, type ServiceFacts } from './database-server.ts';
 
 /** Describes a database that is published on all addresses; null if it is not, or if `x-public` accepts that. */
 export function publicDatabase(
-  projectName: string,
-  [name, service]: readonly [string, Service],
+  name: string,
+  facts: ServiceFacts,
 ): { readonly cause: string; readonly fix: string } | null {
+  const { projectName, spec: service } = facts;
   const open = (service.ports ?? []).filter(({ host_ip: ip = '' }) =>
     ['', '0.0.0.0', '::'].includes(ip),
   );
-  if (open[0] === undefined || service['x-public'] === true || !runsDatabase(service, projectName))
+  if (open[0] === undefined || service['x-public'] === true || databaseOf(facts) === undefined)
     return null;
   const { target, published = '' } = open[0];
   return {

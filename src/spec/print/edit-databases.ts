@@ -1,6 +1,6 @@
 import { type Document, isCollection, isMap, isScalar, isSeq } from 'yaml';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../../model/revisions/override.ts';
-import { databaseFamilyOf } from '../../model/data/database-files.ts';
+import { databaseNamed } from '../../model/data/databases.ts';
 import { editableDocument } from './editable-document.ts';
 
 /** The databases that `database add` has put into the text of a compose file. */
@@ -8,7 +8,7 @@ export function databasesIn(text: string): DatabaseKind[] {
   const document = editableDocument(text);
   return databaseKinds.filter((kind) => {
     const image = document.getIn(['services', databaseNames[kind].service, 'image']);
-    return typeof image === 'string' && databaseFamilyOf(image) === databaseFamilyOf(kind);
+    return typeof image === 'string' && databaseNamed(image) === databaseNamed(kind);
   });
 }
 

@@ -10,6 +10,7 @@ import { awaitMigrations } from '../releases.ts';
 import { confined } from './accept.ts';
 import { type DeploymentPlan, locate, pinned } from './plan.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
+import { withImageCommands } from '../deployed-images.ts';
 
 /** A deployment whose images are there, and are allowed. */
 export type Admitted = Omit<DeploymentPlan, 'checked'> & {
@@ -48,7 +49,7 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   // Containers may have written to the paths that were compared.
   const hasComparedPaths = planned.missingFiles?.length !== 0;
   const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
-  const present = pinned({ ...plan, deployment: located });
+  const present = await withImageCommands(context.engine, pinned({ ...plan, deployment: located }));
   const gate = await currentGateOf(context, caller);
   const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
   const hasUnlisted = (located.unlistedChanges ?? []).length > 0;
@@ -98,6 +99,7 @@ export async function apply(admitted: Admitted, lastCheck?: () => void): Promise
 function hasSameChoices(present: PreparedDeployment, planned: PreparedDeployment): boolean {
   return (
     present.nodesWithFiles === undefined &&
-    JSON.stringify(present.images) === JSON.stringify(planned.images)
+    JSON.stringify([present.images, present.imageCommands]) ===
+      JSON.stringify([planned.images, planned.imageCommands])
   );
 }

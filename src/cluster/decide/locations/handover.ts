@@ -1,4 +1,5 @@
-import { isDatabaseMount } from '../../../model/data/database-files.ts';
+import { databaseOf } from '../../../model/data/database-server.ts';
+import { isDataDir } from '../../../model/data/databases.ts';
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isAlive } from '../../state/node-use.ts';
@@ -7,6 +8,7 @@ import { get, servicesOfProject, tasksOfService, type View } from '../../state/v
 import { isAtRest, isLeaving, isQuiet, type ProjectGraph, wantedSlots } from '../facts.ts';
 import { asVersionOf, knownVersions, versionOf } from '../versions.ts';
 import { placesGivenUp, placesWritten, touches, type WrittenPlace } from './written-places.ts';
+import { factsOf } from './service-facts.ts';
 
 /*
  * Data passes from one service to another when a service is renamed, or when a mount moves in the compose file. The
@@ -84,7 +86,10 @@ export function heirOf(
           ? tasksOfService(view, other.id).every((one) => (one.status.startedMs ?? sinceMs) >= sinceMs)
           : !touches(placesWritten(view, { ...other, ...other.previous }), place));
       if (isNew)
-        return { name: other.name, isDatabase: isDatabaseMount(former.spec.image ?? '', place.target) };
+        return {
+          name: other.name,
+          isDatabase: isDataDir(databaseOf(factsOf(view, { ...service, ...former })), place.target),
+        };
     }
   return undefined;
 }

@@ -1,7 +1,8 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { refusalOf } from '../../../base/refusal.ts';
-import { databaseFamilyOf, isDatabaseImage } from '../../../model/data/database-files.ts';
-import { serverFilesIn } from '../../../model/data/database-server.ts';
+import type { Database } from '../../../model/data/databases.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
 import { clusterGap } from '../../../model/node-version.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
@@ -14,6 +15,8 @@ import { isAtRest, isLeaving } from '../facts.ts';
 import { possibleNodes } from '../schedule/schedule.ts';
 import { problem } from '../stack-objects.ts';
 import { placesWritten, placeText, type WrittenPlace } from './written-places.ts';
+import { factsOf } from './service-facts.ts';
+import { commonWrites, mostContainers } from './several-writers.ts';
 
 /*
  * No command starts a database server on the files that the server of another service runs on, in any application.
@@ -21,73 +24,120 @@ import { placesWritten, placeText, type WrittenPlace } from './written-places.ts
  */
 
 /** `files`: see `serverFilesIn`. */
-type Server = { readonly service: ServiceObject; readonly place: WrittenPlace; readonly files: string };
+type Server = {
+  readonly service: ServiceObject;
+  readonly place: WrittenPlace;
+  readonly files: string;
+  readonly database: Database;
+};
+type ImageCommands = PreparedDeployment['imageCommands'];
 
 /**
- * Returns the errors and warnings for the servers that these changes start. `isDeployment`: a compose file asks for
- * them, so two that start together only get a warning.
+ * Returns the errors and warnings for the servers that these changes start. `deployment` is absent if a command starts
+ * stored services.
  */
 export function checkSecondServers(
   view: View,
   changes: readonly Change[],
-  { isDeployment }: { readonly isDeployment: boolean },
+  deployment?: Pick<PreparedDeployment, 'imageCommands' | 'isReturn'>,
 ): Diagnostic[] {
-  const ids = changedDatabaseIds(view, changes);
+  const { imageCommands, isReturn = false } = deployment ?? {};
+  const ids = changedDatabaseIds(view, changes, imageCommands);
   if (ids.length === 0) return [];
   const next = applyChanges(view, { ...view, changes }).view;
   const running = allOf(view, 'service')
     .flatMap((one) => serversOf(view, one))
     .filter((one) => activeTasks(view, one.service).length > 0);
-  const starting = ids
-    .flatMap((id) => wantedServers(next, id))
-    .filter(
-      ({ service, files }) =>
-        !running.some((one) => one.service.id === service.id && one.files === files),
-    );
+  const wanted = ids.flatMap((id) => wantedServers(next, id, imageCommands));
+  const scaled = isReturn ? [] : wanted.filter((one) => isScaledUp(view, one));
+  if (scaled.length > 0) return scaled.map(replicaRefusal);
+  const starting = wanted.filter(
+    ({ service, files }) => !running.some((one) => one.service.id === service.id && one.files === files),
+  );
   return starting.flatMap((server, index) => {
     const isRival = (other: Server): boolean =>
       other.files === server.files &&
       other.service.id !== server.service.id &&
       (!server.place.isLocalPath || shareNode(next, server.service, other.service));
     const rivals = running.filter(isRival);
-    const staying = rivals.find((one) => !isAwaited(next, one, server));
+    const staying = rivals.find(
+      (one) => !isAwaited(one, server, wantedServers(next, one.service.id, imageCommands)),
+    );
     if (staying !== undefined) return refusal(view, server, staying);
     const twin = starting.slice(0, index).find(isRival);
-    if (twin !== undefined) return startTogether(server, twin, isDeployment);
+    if (twin !== undefined) return startTogether(server, twin, isReturn);
     return rivals.length > 0 ? olderManagerWarning(view, server) : [];
   });
 }
 
 /** The same for a command that starts stored services. Errors: CLUSTER_SEVERAL_WRITERS. */
 export function refuseSecondServers(view: View, changes: readonly Change[]): void {
-  const found = checkSecondServers(view, changes, { isDeployment: false });
+  const found = checkSecondServers(view, changes);
   const errors = found.filter((one) => one.severity === 'error');
   if (errors.length > 0) throw refusalOf(errors);
 }
 
-function changedDatabaseIds(view: View, changes: readonly Change[]): string[] {
+function changedDatabaseIds(
+  view: View,
+  changes: readonly Change[],
+  imageCommands: ImageCommands,
+): string[] {
   const services = changes.flatMap((change) => {
     const object = change.kind === 'put' ? change.object : null;
     if (object?.kind === 'service') return object;
     return object?.kind === 'task' ? (get(view, 'service', object.serviceId) ?? []) : [];
   });
-  return [...new Set(services.flatMap(({ id, spec }) => (isDatabaseImage(spec.image ?? '') ? id : [])))];
+  const servers = [...new Set(services)].filter(
+    (one) => databaseOf(factsOf(view, one, imageCommands))?.isServer,
+  );
+  return [...new Set(servers.map((one) => one.id))];
 }
 
 /**
  * Lists the database files that a service runs on. It skips a path with a template, which differs in each container.
  */
-function serversOf(view: View, service: ServiceObject): Server[] {
-  if (!isDatabaseImage(service.spec.image ?? '')) return [];
+function serversOf(view: View, service: ServiceObject, imageCommands?: ImageCommands): Server[] {
+  const facts = factsOf(view, service, imageCommands);
+  const database = databaseOf(facts);
+  if (database === undefined) return [];
   return placesWritten(view, service).flatMap((place) => {
-    const files = serverFilesIn(service.spec, place, service.projectName);
-    return files === null || place.source.includes('{{') ? [] : { service, place, files };
+    const files = serverFilesIn(facts, place);
+    return files === null || files.includes('{{') ? [] : { service, place, files, database };
   });
 }
 
-function wantedServers(view: View, serviceId: string): Server[] {
+function wantedServers(view: View, serviceId: string, imageCommands: ImageCommands): Server[] {
   const service = get(view, 'service', serviceId);
-  return service?.desired === 'running' && service.replicas > 0 ? serversOf(view, service) : [];
+  return service?.desired === 'running' && service.replicas > 0
+    ? serversOf(view, service, imageCommands)
+    : [];
+}
+
+/** Whether a server gets further replicas on the same files. */
+function isScaledUp(view: View, server: Server): boolean {
+  const before = get(view, 'service', server.service.id);
+  const countOf = (one: ServiceObject): number =>
+    commonWrites(one, () => undefined).length > 0 ? mostContainers(one) : 1;
+  return !mayShareDir(server) && countOf(server.service) > Math.max(1, before ? countOf(before) : 0);
+}
+
+/** Whether several such servers may be harmless in one mount. A script can choose a subdirectory for each. */
+function mayShareDir({ service: { spec }, files, database }: Server): boolean {
+  const { isCache, hasDirPerServer, dirVariable } = database;
+  const words = [...(spec.entrypoint ?? []), ...(spec.command ?? [])];
+  const setsDir = dirVariable !== undefined && words.some((one) => one.includes(`${dirVariable.name}=`));
+  return isCache === true || hasDirPerServer === true || setsDir || files.includes('$');
+}
+
+function replicaRefusal({ service, place }: Server): Diagnostic {
+  return problem({
+    code: 'CLUSTER_SEVERAL_WRITERS',
+    message:
+      `service ${service.name} would run ${mostContainers(service)} database servers on ${placeText(place)}; ` +
+      "two servers can destroy a database's files",
+    hint: 'run one container, or give each its own data with {{.Task.Slot}} in the name of the volume or in the path',
+    path: `services.${service.name}.volumes`,
+  });
 }
 
 /** The tasks that have a process, or are about to get one. */
@@ -107,10 +157,9 @@ function shareNode(view: View, left: ServiceObject, right: ServiceObject): boole
 }
 
 /** Whether the old server gives up the files, and the new one waits for that (handover.ts). */
-function isAwaited(next: View, old: Server, { service }: Server): boolean {
+function isAwaited(old: Server, { service }: Server, successors: readonly Server[]): boolean {
   return (
-    old.service.projectName === service.projectName &&
-    wantedServers(next, old.service.id).every((one) => one.files !== old.files)
+    old.service.projectName === service.projectName && successors.every((one) => one.files !== old.files)
   );
 }
 
@@ -130,11 +179,14 @@ function refusal(view: View, { service, place }: Server, { service: other }: Ser
   });
 }
 
-function startTogether({ service, place }: Server, twin: Server, isDeployment: boolean): Diagnostic {
-  // Caches may share a directory without harm.
-  const isCache = databaseFamilyOf(service.spec.image ?? '') === 'redis';
+function startTogether(server: Server, twin: Server, isReturn: boolean): Diagnostic {
+  const { service, place } = server;
+  const isInTurn = [
+    service.spec.depends_on?.[twin.service.name],
+    twin.service.spec.depends_on?.[service.name],
+  ].some((one) => one?.condition === 'service_completed_successfully');
   return problem({
-    severity: isDeployment || isCache ? 'warning' : 'error',
+    severity: isReturn || isInTurn || mayShareDir(server) ? 'warning' : 'error',
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `services ${twin.service.name} and ${service.name} both start a database server on ${placeText(place)}; ` +

@@ -1,5 +1,5 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
-import { isDatabaseImage } from '../../../model/data/database-files.ts';
+import { databaseOf, type ServiceFacts } from '../../../model/data/database-server.ts';
 import { isWrittenOutside, pathOf } from '../../../model/data/mount-kinds.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { autoscaleKey, autoscaleOf } from '../../../model/services/autoscale.ts';
@@ -10,6 +10,7 @@ import { problem } from '../stack-objects.ts';
 import { isCopy } from './copies.ts';
 import { isDeclaredShared, writtenPaths } from './mounts.ts';
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
+import { factsOf } from './service-facts.ts';
 
 /**
  * What several containers of a service would all write to: `volume shop_data`, `/srv/db`.
@@ -54,7 +55,10 @@ export function severalWriterWarnings(
   return objects.flatMap((next) => {
     if (next.kind !== 'service') return [];
     const before = get(view, 'service', next.id);
-    if (sharedBy(next).length === 0) return overlapWarnings(next, before, writesOf(next, nameOf));
+    if (sharedBy(next).length === 0)
+      return isMeantToShare(factsOf(view, before ?? next), next)
+        ? []
+        : overlapWarnings(next, before, writesOf(next, nameOf));
     if (before === undefined && !Object.hasOwn(counts, next.name)) return [];
     const known = sharedBy(before);
     const added = sharedBy(next).filter((one) => !known.includes(one));
@@ -82,7 +86,7 @@ function overlapWarnings(
   const written = [...writes, ...shared, ...borrowed].filter(
     (one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one),
   );
-  if (key === undefined || run !== undefined || written.length === 0 || isMeantToShare(spec)) return [];
+  if (key === undefined || run !== undefined || written.length === 0) return [];
   return [
     problem({
       severity: 'warning',
@@ -97,11 +101,14 @@ function overlapWarnings(
 }
 
 /** With `failure_action: rollback`, the file says that its versions can use each other's data. No database can. */
-function isMeantToShare({ deploy, image = '' }: ServiceObject['spec']): boolean {
-  return deploy?.update_config?.failure_action === 'rollback' && !isDatabaseImage(image);
+function isMeantToShare(running: ServiceFacts, { spec }: ServiceObject): boolean {
+  return (
+    spec.deploy?.update_config?.failure_action === 'rollback' &&
+    databaseOf({ ...running, spec }) === undefined
+  );
 }
 
-function mostContainers({ spec, replicas }: ServiceObject): number {
+export function mostContainers({ spec, replicas }: ServiceObject): number {
   return autoscaleOf(spec)?.max ?? replicas;
 }
 

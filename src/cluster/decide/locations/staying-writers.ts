@@ -19,6 +19,7 @@ import {
   touches,
   type WrittenPlace,
 } from './written-places.ts';
+import { factsOf } from './service-facts.ts';
 
 /*
  * A deployment may leave a service running on data that the compose file no longer gives it. A new writer of that data
@@ -115,8 +116,9 @@ function judge(view: View, deployment: PreparedDeployment, rivalry: Rivalry): Di
   const { staying, reason, oldPlace, newName, newPlace } = rivalry;
   const newSpec = project.services[newName];
   const isDatabase =
-    serverFilesIn(staying.spec, oldPlace, project.name) !== null ||
-    (newSpec !== undefined && serverFilesIn(newSpec, newPlace, project.name) !== null) ||
+    serverFilesIn(factsOf(view, staying), oldPlace) !== null ||
+    (newSpec !== undefined &&
+      serverFilesIn({ projectName: project.name, spec: newSpec }, newPlace) !== null) ||
     hasFoundDatabase(view, deployment, rivalry);
   const before = projectGraph(view, project.name).services.get(newName);
   const isNewWriter =
@@ -152,7 +154,7 @@ function hasFoundDatabase(
     .flatMap((other) =>
       placesWritten(view, other).filter(
         (one) =>
-          serverFilesIn(other.spec, one, project.name) !== null ||
+          serverFilesIn(factsOf(view, other), one) !== null ||
           (one.source !== source && isWithin(source, one.source)),
       ),
     );

@@ -13,7 +13,7 @@ import { Table } from '../../parts/table.tsx';
 import { databaseTitles } from './add-database.tsx';
 import { editOverride } from './add-domain.tsx';
 import { useApplications } from '../../data/cluster.ts';
-import { databaseFamilyOf } from '../../../model/data/database-files.ts';
+import { databaseNamed } from '../../../model/data/databases.ts';
 
 /** `text`: the override file, which only admins can change. */
 type Props = { readonly project: string; readonly text: string; readonly isAdmin: boolean };
@@ -93,9 +93,7 @@ function Databases({ project, text, isAdmin }: Props): ReactNode {
   const added = databasesIn(text);
   const services = useApplications().data?.find((one) => one.name === project)?.services ?? [];
   const servicesOf = (kind: string): string[] =>
-    services.flatMap((one) =>
-      databaseFamilyOf(one.image) === databaseFamilyOf(kind) ? one.serviceName : [],
-    );
+    services.flatMap((one) => (databaseNamed(one.image) === databaseNamed(kind) ? one.serviceName : []));
   const kinds = databaseKinds.filter((kind) => added.includes(kind) || servicesOf(kind).length > 0);
   if (kinds.length === 0) return <p className="muted">No database was added to {project}.</p>;
   return (
