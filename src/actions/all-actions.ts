@@ -31,7 +31,7 @@ import { imagePolicyActions } from './policy/actions.ts';
 import { problemActions } from './problems/actions.ts';
 import { deployActions } from './projects/deploy.ts';
 import { ownDirActions } from './own-dirs/on-node.ts';
-import { findDatabasesAction } from './projects/contested-databases.ts';
+import { dataOnNodeActions } from './projects/data-on-node.ts';
 import { listPathAction } from './projects/missing-files.ts';
 import { projectFileActions } from './project-files/actions.ts';
 import { nodeTagActions } from './images/node-tags.ts';
@@ -95,7 +95,7 @@ export const allActions: Actions = {
     ...ingressActions,
     listPathAction,
     ...ownDirActions,
-    findDatabasesAction,
+    ...dataOnNodeActions,
     ...projectFileActions,
     ...logActions,
     ...networkActions,

@@ -75,6 +75,24 @@ export const findDatabasesOnNode = operation({
   response: message(listOf(text)),
 });
 
+export const measureDataOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/data/measure',
+  summary:
+    'Measure a path or a volume of the node, for up to ten seconds. `ageMs`: the time since a file was last ' +
+    'written; null if it has none',
+  body: message(object({ source: text })),
+  response: message(object({ sizeBytes: number, ageMs: nullable(number) })),
+});
+
+export const tryLoginOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/databases/login',
+  summary: 'Try a password with the client in the container of a database',
+  body: message(object({ containerId: text, family: text, host: text, user: text, password: text })),
+  response: message(oneOf('accepted', 'rejected', 'unclear')),
+});
+
 export const findTagOnNode = operation({
   ...betweenNodes,
   path: '/v1/node/tags/find',

@@ -5,6 +5,7 @@ import type { DeploymentRequest } from './revisions/deployment-record.ts';
 import type { KeptSource, RevisionSource } from './revisions/revision-source.ts';
 import type { UnlistedChange } from './data/placed-files.ts';
 import type { ImageCommand } from './data/database-server.ts';
+import type { HarmFacts } from './data/harm-facts.ts';
 
 /** What `compose up` sends to the manager: the canonical project with the contents of its files. */
 export type Deployment = {
@@ -84,6 +85,9 @@ export type PreparedDeployment = Deployment & {
   readonly missingFiles?: readonly MissingFiles[];
   /** The databases that nodes have found in data which a new writer would share: see `ContestedData`. */
   readonly foundDatabases?: readonly string[];
+  readonly harmFacts?: HarmFacts | undefined;
+  /** See `DeploymentRecord`. */
+  readonly spared?: readonly string[];
   /** By the name of each service whose paths were looked for: see `ServiceObject`. */
   readonly nodesWithFiles?: ReadonlyMap<string, readonly string[]>;
   /** Its revision's source if there is no `loadedFrom`. Absent: the present one stays. */

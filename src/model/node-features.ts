@@ -21,6 +21,14 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  comparedChanges: {
+    since: '0.7',
+    name: 'stopping a change that hides data or locks an application out',
+    page: 'changes.md',
+    needs: 'managers',
+    node: 'the node with the data',
+    until: 'The change goes on.',
+  },
   movedReceipts: {
     since: '0.7',
     name: 'updating the files of a writable path that version 0.5 has moved',

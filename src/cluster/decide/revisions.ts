@@ -121,7 +121,7 @@ export function recordRevision(
 /** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
 function newRecord(
   view: View,
-  { project, options, request, commit, restores, restoredFrom, loadedFrom }: PreparedDeployment,
+  { project, options, request, commit, restores, restoredFrom, loadedFrom, spared = [] }: PreparedDeployment,
   {
     deployed,
     origin,
@@ -143,6 +143,7 @@ function newRecord(
     ...(run === undefined ? {} : { run: run.number }),
     ...(upload === undefined ? {} : { upload }),
     ...(restores === undefined ? {} : { restores }),
+    ...(spared.length === 0 ? {} : { spared }),
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
     ...(loadedFrom?.undelivered && { undelivered: loadedFrom.undelivered }),
     ...(options.isAtomic === true

@@ -29,7 +29,7 @@ import { copiedFilesOf } from './revisions/kept-source.ts';
 import { filesAfterMove } from './revisions/rollback-files.ts';
 import { runningTrial } from './releases/running-trial.ts';
 
-export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
+export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'harmFacts' | 'request'> & {
   readonly projectName: string;
   readonly number: number | null;
   /** The caller may not mount the project's files where they are, so the services get the revision's copies. */
@@ -44,7 +44,7 @@ export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
  */
 export function decideRollback(
   view: View,
-  { projectName, number, missingFiles = [], request, usesCopies }: Rollback,
+  { projectName, number, missingFiles = [], harmFacts, request, usesCopies }: Rollback,
   idGenerator: IdGenerator,
 ): StackDecision & { readonly revision: RevisionObject } {
   const restored = number === null ? restoredRevision(view, projectName) : null;
@@ -53,6 +53,7 @@ export function decideRollback(
   const deployment = {
     ...deploymentOf(view, revision, { usesCopies }),
     missingFiles,
+    harmFacts,
     request,
     restores: revision.number,
   };
@@ -204,7 +205,7 @@ export function revisionProject(view: View, projectName: string, number: number)
 
 type ShownRecord = Omit<
   DeploymentRecord,
-  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore'
+  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore' | 'spared'
 >;
 
 export type RevisionSummary = ShownRecord & {
@@ -287,6 +288,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     log: _log,
     undelivered: _undelivered,
     failingBefore: _failingBefore,
+    spared: _spared,
     error: _error,
     ...shown
   } = revision.deployment ?? {};

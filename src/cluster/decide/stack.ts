@@ -72,6 +72,7 @@ import { withoutOverrides } from './container-update.ts';
 import { keptCopies } from './docker-clients/kept-copies.ts';
 import { skippedWarnings, staysSkipped } from './releases/skipped-one-offs.ts';
 import { placedAfter } from './locations/placed-files.ts';
+import { checkRemainder, compareChange } from './harms/compare.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -93,11 +94,12 @@ export function decideStack(
   idGenerator: IdGenerator,
 ): StackDecision {
   checkSource(view, given);
+  const comparison = compareChange(view, given);
   const { deployment, warnings } = withoutUnmetConstraints(
     view,
     withChosenPorts(
       view,
-      withStackPorts(view, withManualScale(view, withAutoscaledCounts(view, given))),
+      withStackPorts(view, withManualScale(view, withAutoscaledCounts(view, comparison.deployment))),
     ),
   );
   const { project, options } = deployment;
@@ -165,6 +167,7 @@ export function decideStack(
     ),
     ...refuse(project, selection.all),
     ...warnings,
+    ...comparison.diagnostics,
     ...checkNodeVersions(view, project, chosen),
     ...checkNames(view, deployment, chosen),
     ...chosen.flatMap(([name, spec]) => refuseReplicas(name, spec, replicasOf(name, spec, options))),
@@ -208,11 +211,11 @@ export function decideStack(
         )
       : []),
   ];
-  const rivals = checkStayingWriters(view, deployment, changes);
-  if (rivals.every((one) => one.severity !== 'error'))
-    rivals.push(...checkSecondServers(view, changes, deployment));
-  if (rivals.some((one) => one.severity === 'error'))
-    return { isRefused: true, changes: [], diagnostics: rivals, services: [] };
+  const harms = [...checkRemainder(view, comparison, changes), ...checkStayingWriters(view, deployment, changes)];
+  if (harms.every((one) => one.severity !== 'error'))
+    harms.push(...checkSecondServers(view, changes, deployment));
+  if (harms.some((one) => one.severity === 'error'))
+    return { isRefused: true, changes: [], diagnostics: harms, services: [] };
   const isRecorded = deployment.isReturn !== true;
   if (isRecorded)
     changes.push(
@@ -225,7 +228,7 @@ export function decideStack(
     );
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
-    ...rivals,
+    ...harms,
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),

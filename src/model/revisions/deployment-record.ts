@@ -23,6 +23,8 @@ export type DeploymentRecord = {
   readonly upload?: UploadKind;
   /** A rollback has restored the revision with this number. */
   readonly restores?: number;
+  /** The parts that differ from its files, because a rollback has left them as they were: `services.db`. */
+  readonly spared?: readonly string[];
   /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */
   readonly restoredFrom?: string;
   /** See `RevisionSource`. */

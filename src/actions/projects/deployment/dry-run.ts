@@ -21,6 +21,9 @@ import { allChecks, type Check, checksWithoutData, pinned, planDeployment } from
 
 /* These calls reject what `up` would reject. They deploy to a simulated copy of the cluster, and change nothing. */
 
+/** The warnings that a plan shows. */
+const dangerCodes = ['CLUSTER_SEVERAL_WRITERS', 'CLUSTER_BACKUP_ABANDONED', 'CLUSTER_DATA_HIDDEN', 'CLUSTER_LOCKED_OUT'];
+
 /** `up --dry-run`: the events that `up` would report. */
 export async function* dryRunUp(
   context: ManagerContext,
@@ -80,7 +83,7 @@ export async function describePlan(
   const gate = await imageGateOf(context, caller);
   const { warnings } = await control.deploy((await gate?.pinAsPlanned(pinned(plan))) ?? pinned(plan));
   const dangers = warnings
-    .filter((one) => ['CLUSTER_SEVERAL_WRITERS', 'CLUSTER_BACKUP_ABANDONED'].includes(one.code))
+    .filter((one) => dangerCodes.includes(one.code))
     .concat(plan.surveyed.warnings)
     .map((one) => one.message);
   return {

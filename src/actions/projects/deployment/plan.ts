@@ -22,6 +22,7 @@ import { fillKey } from '../../../model/data/file-keys.ts';
 import type { UnlistedChange } from '../../../model/data/placed-files.ts';
 import { unlistedPaths } from '../../../cluster/lower/project-files.ts';
 import { withImageCommands } from '../deployed-images.ts';
+import { findHarmFacts } from '../harm-facts.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -63,7 +64,8 @@ export async function* planDeployment(
   const located = await locate(context, request.deployment, caller);
   const choice = new ImageChoice(context, request.deployment, { ...caller, nodeId: imagesOn, isDryRun });
   await choice.fromNodes();
-  const deployment = await withImageCommands(context.engine, { ...located, images: choice.pins() });
+  const withImages = await withImageCommands(context.engine, { ...located, images: choice.pins() });
+  const deployment = { ...withImages, harmFacts: await findHarmFacts(context, withImages, caller.signal) };
   const checked = await createPacer(context.clock)(() => context.control.check(deployment));
   const warnings = await choice.fromRegistries(checked);
   let plan: DeploymentPlan = {

@@ -12,6 +12,7 @@ import { confined } from './accept.ts';
 import { isLimited } from '../../../model/access/user.ts';
 import { rollbackDeployment } from '../../../cluster/decide/rollback.ts';
 import { storedRevision } from '../../../cluster/decide/revisions/stored-revision.ts';
+import { findHarmFacts } from '../harm-facts.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -34,6 +35,7 @@ export async function* rollback(
   await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
+  const harmFacts = deployment === null ? undefined : await findHarmFacts(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
   if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
   if (deployment !== null) {
@@ -60,6 +62,7 @@ export async function* rollback(
   const result = await control.rollback({
     ...wanted,
     missingFiles,
+    harmFacts,
     request: { user: caller.user?.name, goal },
   });
   const id = `Revision ${result.restored}`;

@@ -11,6 +11,7 @@ import type { CliContext } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { confirm } from '../../prompt.ts';
 import { readDotenvFiles } from '../env/dotenv-files.ts';
+import { type Pairs, reportReplaced } from '../env/replaced-values.ts';
 
 type Outcome = { readonly isSupplied: boolean; readonly hint?: string };
 
@@ -44,22 +45,21 @@ export async function supplyMissing(
     return {
       isSupplied: false,
       hint:
-        `${path} has ${namesOf(found)}; to store all of its variables on the server, ` +
-        `add --env-file ${shellWord(path)}`,
+        `${path} has ${namesOf(found)}; to store those of its variables that the server lacks: ` +
+        `flotilla env set -p ${project} --keep-existing --env-file ${shellWord(path)}`,
     };
-  await store(context, project, found);
+  await store(context, project, await reportReplaced(context, { project, keepsExisting: true }, found));
   return { isSupplied: true };
 }
 
-export function storeEnvFiles(
+export async function storeEnvFiles(
   context: CliContext,
   project: string,
   paths: readonly string[],
 ): Promise<void> {
-  return store(context, project, Object.entries(readDotenvFiles(paths, context)));
+  const all = Object.entries(readDotenvFiles(paths, context));
+  await store(context, project, await reportReplaced(context, { project, keepsExisting: false }, all));
 }
-
-type Pairs = readonly (readonly [name: string, value: string])[];
 
 async function store(context: CliContext, project: string, pairs: Pairs): Promise<void> {
   const variables = Object.fromEntries(pairs.map(([name, value]) => [name, { value }]));

@@ -21,6 +21,7 @@ import { listProjects } from '../../../api/projects.ts';
 import { nearestWord } from '../../../base/nearest.ts';
 import { forShell } from '../../application/hints.ts';
 import { awaitUpload } from '../../application/await-upload.ts';
+import { formerVariables, reportReplaced } from './replaced-values.ts';
 
 function declare(command: Command, about: string): Command {
   return command
@@ -42,6 +43,8 @@ const set = defineAppCommand('env set', runSet, {
     declare(command, 'Set variables of an application, for its next deployment')
       .argument('[key=value...]', 'A key alone takes its value from your shell')
       .option('--env-file <file>', 'Read variables from a file with the syntax of .env', collectText)
+      .option('--keep-existing', 'Only add the variables that have no stored value yet')
+      .option('--from-revision <number>', 'Give these keys the stored values that they had in that revision')
       .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
       .option('--inherit', "For tests and previews: give these keys production's values"),
 });
@@ -74,12 +77,19 @@ export const envCommand: Definition = defineGroup({
   aliases: { list: 'ls', remove: 'rm' },
 });
 
-function runSet(parsed: Parsed, context: CliContext): Promise<void> {
+async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   const { args, options } = parsed;
   const isInherited = options['inherit'] === true;
   const files = textList(options['envFile']);
   if (isInherited && (files.length > 0 || args.some((one) => one.includes('='))))
     throw usage('--inherit takes keys without values');
+  const place = placeOf(parsed);
+  if (typeof options['fromRevision'] === 'string') {
+    if (isInherited || options['keepExisting'] === true || files.length > 0 || args.length < 2 || args.some((one) => one.includes('=')))
+      throw usage('--from-revision takes keys without values, and no other source of values');
+    const wanted = { ...place, revision: options['fromRevision'], names: args.slice(1) };
+    return change(parsed, context, await formerVariables(context, wanted));
+  }
   const typed = args.slice(1).map((pair) => {
     const cut = pair.indexOf('=');
     const value = isInherited ? '' : cut < 0 ? context.env[pair] : pair.slice(cut + 1);
@@ -91,10 +101,12 @@ function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   if (all.length === 0)
     throw usage('there is nothing to set: give KEY=VALUE, or --env-file with variables');
   const isSecret = typeof options['secret'] === 'boolean' ? options['secret'] : undefined;
+  const keepsExisting = options['keepExisting'] === true;
+  const wanted = files.length > 0 || keepsExisting ? await reportReplaced(context, { ...place, keepsExisting }, all) : all;
   return change(
     parsed,
     context,
-    Object.fromEntries(all.map(([name, value]) => [name, { value, isSecret, isInherited }])),
+    Object.fromEntries(wanted.map(([name, value]) => [name, { value, isSecret, isInherited }])),
   );
 }
 

@@ -1,0 +1,75 @@
+import { measureDataOnNode, tryLoginOnNode } from '../../api/needs.ts';
+import { changeOf } from '../../cluster/decide/harms/change.ts';
+import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
+import { type PasswordChange, passwordChangesOf } from '../../cluster/decide/harms/lockouts.ts';
+import { tasksOfService } from '../../cluster/state/view.ts';
+import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
+import type { PreparedDeployment } from '../../model/deployment.ts';
+import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
+import type { Context } from '../context.ts';
+
+type Parts = AskingParts & Pick<Context, 'queries'>;
+
+const answerMsMax = 15_000;
+
+/** Asks the nodes what the comparison of a change needs. A change that can do no harm asks nobody. */
+export async function findHarmFacts(
+  parts: Parts,
+  deployment: PreparedDeployment,
+  signal: AbortSignal,
+): Promise<HarmFacts | undefined> {
+  const change = changeOf(parts.queries.view(), deployment);
+  if (change === null) return undefined;
+  const [uses, logins] = await Promise.all([
+    Promise.all(dataSwitchesOf(change).map((one) => measureBoth(parts, one, signal))),
+    Promise.all(passwordChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : []))),
+  ]);
+  return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
+}
+
+async function measureBoth(
+  parts: Parts,
+  { service, from, to }: DataSwitch,
+  signal: AbortSignal,
+): Promise<[string, DataUse][]> {
+  const { queries, clock } = parts;
+  const tasks = tasksOfService(queries.view(), service.id);
+  const measured = [from, to ?? []].flat().map(async (place): Promise<[string, DataUse][]> => {
+    // Of replicas with their own data, the first stands for all.
+    const source = place.source.replaceAll(/\{\{\s*\.Task\.Slot\s*\}\}/g, '1');
+    const volume = queries.all('volume').find((one) => one.name === source.split('/')[0]);
+    const nodeIds = volume?.nodeId == null ? tasks.map((one) => one.nodeId) : [volume.nodeId];
+    const results = await askNodes(parts, {
+      nodes: queries.all('node').filter(({ id }) => nodeIds.includes(id)),
+      msMax: answerMsMax,
+      signal,
+      ask: async (node, late): Promise<DataUse> => {
+        const { sizeBytes, ageMs } = await node.call(measureDataOnNode, { body: { source } }, late);
+        return { sizeBytes, writtenMs: ageMs === null ? null : clock.nowMs() - ageMs };
+      },
+    });
+    const [newest] = [...answersOf(results).values()].sort((a, b) => (b.writtenMs ?? 0) - (a.writtenMs ?? 0));
+    return newest === undefined ? [] : [[place.source, newest]];
+  });
+  return (await Promise.all(measured)).flat();
+}
+
+async function isRejected(
+  parts: Parts,
+  { task, family, user, before, after }: PasswordChange,
+  signal: AbortSignal,
+): Promise<boolean> {
+  // The official image of PostgreSQL trusts its loopback address.
+  const login = { containerId: task.containerId, family, user, host: task.attachments[0]?.ip ?? '127.0.0.1' };
+  const [result] = await askNodes(parts, {
+    nodes: parts.queries.all('node').filter(({ id }) => id === task.nodeId),
+    msMax: answerMsMax,
+    signal,
+    ask: async (node, late) => {
+      const verdictOn = (password: string): Promise<string> =>
+        node.call(tryLoginOnNode, { body: { ...login, password } }, late);
+      return (await verdictOn(after)) === 'rejected' && (await verdictOn(before)) === 'accepted';
+    },
+  });
+  return result?.kind === 'answer' && result.answer;
+}

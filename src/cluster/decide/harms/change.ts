@@ -1,0 +1,55 @@
+import { select } from '../../../graph/selection.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
+import type { Service } from '../../../model/project.ts';
+import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import { hasFailed } from '../revisions.ts';
+
+/** What runs, and what would run. */
+export type ComparedChange = {
+  readonly view: View;
+  readonly deployment: PreparedDeployment;
+  readonly present: readonly ServiceObject[];
+  /** The services that it deploys. */
+  readonly next: ReadonlyMap<string, Service>;
+  /** The revisions that have not failed, newest first. */
+  readonly history: readonly RevisionObject[];
+  /**
+   * Whether it brings back the former code of a part, such as `services.db`. A rollback does that for all parts. A
+   * later change of settings does it for the parts that the rollback has spared, because it loads the same files.
+   */
+  readonly isRollbackOf: (path: string) => boolean;
+};
+
+/** Something that a change would take away. */
+export type Harm = {
+  readonly code: 'CLUSTER_DATA_HIDDEN' | 'CLUSTER_LOCKED_OUT' | 'CLUSTER_ROLLBACK_RISK';
+  /** The part of the compose file that causes it. */
+  readonly path: string;
+  readonly message: string;
+  /** How to go on if the change is stopped, or if the part is spared. */
+  readonly hint: string;
+  /** Returns the deployment without the harm. Absent if only stopping avoids it. */
+  readonly spare?: ((deployment: PreparedDeployment) => PreparedDeployment) | undefined;
+};
+
+/** null: there is nothing to compare. A restore is meant to replace data, and a failed deployment has to return. */
+export function changeOf(view: View, deployment: PreparedDeployment): ComparedChange | null {
+  const { project, options, run, restoredFrom, isReturn, restores, redeploy } = deployment;
+  if (run !== undefined || restoredFrom !== undefined || isReturn === true || options.noRecreate) return null;
+  const present = servicesOfProject(view, project.name).filter(
+    (one) => one.run === undefined && one.desired !== 'removed',
+  );
+  if (present.every(({ spec }) => (spec.volumes ?? []).length === 0)) return null;
+  const selected = new Set(select(project, { services: options.services, withDependencies: !options.noDeps }).all);
+  const history = revisionsOfProject(view, project.name).filter((one) => !hasFailed(one));
+  const spared = (redeploy && history[0]?.deployment?.spared) ?? [];
+  return {
+    view,
+    deployment,
+    present,
+    next: new Map(Object.entries(project.services).filter(([name]) => selected.has(name))),
+    history,
+    isRollbackOf: (path) => restores !== undefined || spared.includes(path),
+  };
+}

@@ -1,0 +1,72 @@
+import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { isEqual } from '../../../base/record.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import { routesOf } from '../../../model/ingress/routes.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { get, type View } from '../../state/view.ts';
+import { problem } from '../stack-objects.ts';
+import { changeOf, type Harm } from './change.ts';
+import { hiddenData } from './hidden-data.ts';
+import { lockouts } from './lockouts.ts';
+import { lostProtection } from './lost-protection.ts';
+
+export type Comparison = {
+  /** Without the harms that a rollback can spare. */
+  readonly deployment: PreparedDeployment;
+  /** An error stops the change. */
+  readonly diagnostics: readonly Diagnostic[];
+};
+
+/** Compares what runs with what would run, and decides what each harm means for this way of deploying. */
+export function compareChange(view: View, deployment: PreparedDeployment): Comparison {
+  const change = changeOf(view, deployment);
+  if (change === null) return { deployment, diagnostics: [] };
+  const ofData = [...hiddenData(change), ...lostProtection(change)];
+  if (onlyWarns(deployment))
+    return { deployment, diagnostics: [...ofData, ...lockouts(change, [])].map(asWarning) };
+  const spared = [...new Set(ofData.flatMap(({ spare, path }) => (spare === undefined ? [] : path)))];
+  return {
+    deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, { ...deployment, spared }),
+    diagnostics: [...ofData, ...lockouts(change, spared)].map(asVerdict),
+  };
+}
+
+/** Returns the errors of a rollback that has spared all that it would have changed. */
+export function checkRemainder(
+  view: View,
+  { deployment, diagnostics }: Comparison,
+  changes: readonly Change[],
+): Diagnostic[] {
+  const { restores, spared = [], completed = [] } = deployment;
+  if (restores === undefined || spared.length === 0) return [];
+  const hasRemainder = changes.some((change) => {
+    if (change.kind !== 'put' || change.object.kind !== 'service') return false;
+    const { id, name, specHash, desired, replicas, spec } = change.object;
+    const before = get(view, 'service', id);
+    const [now, next] = [
+      [before?.specHash, before?.desired, before?.replicas, routesOf(before?.spec)],
+      [specHash, desired, replicas, routesOf(spec)],
+    ];
+    return !completed.includes(name) && !isEqual(now, next);
+  });
+  if (hasRemainder) return [];
+  return diagnostics.map((one) => ({
+    ...one,
+    severity: 'error',
+    message: `nothing is left to roll back: ${one.message}`,
+  }));
+}
+
+/** Whether it comes from one of Docker's commands or from `compose rollback`, which keep their meaning. */
+function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
+  return [commit, redeploy, source].every((one) => one === undefined);
+}
+
+function asWarning({ code, path, message }: Harm): Diagnostic {
+  return problem({ severity: 'warning', code, path, message });
+}
+
+function asVerdict({ spare, ...harm }: Harm): Diagnostic {
+  if (spare === undefined) return problem(harm);
+  return problem({ ...harm, severity: 'warning', message: `${harm.path} stays as it is, because ${harm.message}` });
+}

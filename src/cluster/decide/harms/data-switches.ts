@@ -1,0 +1,115 @@
+import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
+import { isDataDir } from '../../../model/data/databases.ts';
+import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
+import { fillKey, hasFilesOf } from '../../../model/data/file-keys.ts';
+import { revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { isOverlapping } from '../locations/mounts.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import {
+  placesGivenUp,
+  placesWritten,
+  placesWrittenInFile,
+  touches,
+  type WrittenPlace,
+} from '../locations/written-places.ts';
+import { versionsOf } from '../revisions.ts';
+import { isReady } from '../updates/readiness.ts';
+import type { ComparedChange } from './change.ts';
+
+/** A service would give up the place that it writes to, for a former one or for none. */
+export type DataSwitch = {
+  readonly service: ServiceObject;
+  readonly from: WrittenPlace;
+  /** When a revision first had `from`. */
+  readonly sinceMs: number;
+  /** A restore has brought the data in `from`, so the times of its files say nothing. */
+  readonly isRestored: boolean;
+  /** The former place, and the service that would get it. null: the service is removed. */
+  readonly to: (WrittenPlace & { readonly serviceName: string }) | null;
+  /** The revision to restore in order to switch anyway. */
+  readonly formerNumber: number;
+};
+
+/** Lists the switches that hide data if something has been written. Moving on to a new place is none. */
+export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
+  return change.present.flatMap((service) =>
+    placesLeftBy(change, service).flatMap((from) => switchOf(change, service, from) ?? []),
+  );
+}
+
+function placesLeftBy({ view, deployment, next }: ComparedChange, service: ServiceObject): WrittenPlace[] {
+  const { project, disabledServices = [] } = deployment;
+  const { name, refs } = service;
+  if (!next.has(name) && (Object.hasOwn(project.services, name) || disabledServices.includes(name))) return [];
+  const kept = placesWrittenInFile(view, project, name);
+  // Files that have come with the project are code.
+  const isData = (place: WrittenPlace): boolean =>
+    ![place.source, fillKey(place.source)].some((key) => hasFilesOf(refs, key)) ||
+    serverFilesIn(factsOf(view, service), place) !== null;
+  return placesWritten(view, service).filter((place) => !touches(kept, place) && isData(place));
+}
+
+function switchOf(change: ComparedChange, service: ServiceObject, from: WrittenPlace): DataSwitch | null {
+  const { view, deployment, history, isRollbackOf } = change;
+  const having = (place: WrittenPlace) => (revision: RevisionObject) =>
+    touches(placesIn(view, revision, service), place);
+  const hasWorked =
+    history.some(having(from)) || tasksOfService(view, service.id).some((task) => isReady(task, service));
+  const to = successorOf(change, service, from);
+  if (!hasWorked || (to === null && !isRemovedWith(change, service, from))) return null;
+  const left = to === null ? undefined : history.find(having(to));
+  if (left === undefined && !isRollbackOf(`services.${service.name}`)) return null;
+  const formerNumber =
+    deployment.restores ?? (left ?? history.find((one) => !having(from)(one)))?.number ?? 0;
+  const withData = revisionsOfProject(view, service.projectName).filter(having(from));
+  return {
+    service,
+    from,
+    sinceMs: withData.at(-1)?.createdMs ?? service.createdMs,
+    isRestored: withData.some(
+      (one) => one.number > (left?.number ?? 0) && one.deployment?.restoredFrom !== undefined,
+    ),
+    to,
+    formerNumber,
+  };
+}
+
+/** Finds the place that takes the role of `from`. For a database that was renamed, an added service has it. */
+function successorOf(change: ComparedChange, service: ServiceObject, from: WrittenPlace): DataSwitch['to'] {
+  const { view, deployment, present, next } = change;
+  const database = databaseOf(factsOf(view, service));
+  const isSameRole = ({ target }: WrittenPlace): boolean =>
+    isOverlapping(target, from.target) || (isDataDir(database, target) && isDataDir(database, from.target));
+  const isHeir = (name: string): boolean => {
+    const spec = next.get(name);
+    if (next.has(service.name) || spec === undefined) return name === service.name;
+    const imageCommand = deployment.imageCommands?.[deployment.images?.[name]?.id ?? ''];
+    const family = databaseOf({ projectName: service.projectName, spec, imageCommand })?.family;
+    return family !== undefined && family === database?.family && present.every((one) => one.name !== name);
+  };
+  const places = [...next.keys()]
+    .filter(isHeir)
+    .flatMap((serviceName) =>
+      placesWrittenInFile(view, deployment.project, serviceName).map((one) => ({ ...one, serviceName })),
+    );
+  if (touches(places, from)) return null;
+  const gained = placesGivenUp(places, placesWritten(view, service));
+  return places.find((one) => gained.includes(one) && isSameRole(one)) ?? null;
+}
+
+/** Whether the change removes the service, and leaves nobody who writes to this place. */
+function isRemovedWith({ view, deployment, next }: ComparedChange, { name }: ServiceObject, place: WrittenPlace): boolean {
+  const { project } = deployment;
+  return (
+    !next.has(name) &&
+    Object.keys(project.services).every((other) => !touches(placesWrittenInFile(view, project, other), place))
+  );
+}
+
+/** Lists what a service has written to in a revision. If it had another name then, all services count. */
+function placesIn(view: View, revision: RevisionObject, service: ServiceObject): WrittenPlace[] {
+  const versions = versionsOf(view, revision);
+  return Object.entries(versions)
+    .filter(([name]) => name === service.name || !Object.hasOwn(versions, service.name))
+    .flatMap(([name, version]) => placesWritten(view, { ...service, ...version, name }));
+}
