@@ -1,7 +1,7 @@
 import type { Deployment } from '../model/deployment.ts';
 import type { CommitEvent } from '../model/git.ts';
 import type { OverrideChange } from '../model/revisions/override.ts';
-import type { SourceJob } from '../model/source-jobs.ts';
+import type { RestoredSettings, SourceJob } from '../model/source-jobs.ts';
 import type { SourceEvent } from './sources.ts';
 
 /** The events that a job of this kind reports. */
@@ -11,5 +11,6 @@ export type JobEvent<Job extends SourceJob> = {
   readonly override: SourceEvent;
   readonly rollback: SourceEvent;
   readonly additions: OverrideChange;
+  readonly restore: RestoredSettings;
   readonly merge: Deployment;
 }[Job['kind']];

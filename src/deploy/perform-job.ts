@@ -8,6 +8,7 @@ import { asSourceEvents, deploySourceJob } from './deploy-source.ts';
 import { addToOverrideFile, changeOverrideFile } from './revisions/change-override.ts';
 import { withOverride } from './revisions/merge-override.ts';
 import { rollBack } from './revisions/roll-back.ts';
+import { restoredSettings } from './revisions/restored-settings.ts';
 
 type Parts = { readonly client: Client<unknown>; readonly logins: Logins; readonly signal: AbortSignal };
 
@@ -29,6 +30,8 @@ export async function* performJob(
       return yield await addToOverrideFile(job, client);
     case 'merge':
       return yield await withOverride(job, client);
+    case 'restore':
+      return yield await restoredSettings(job);
     default:
       return unreachable(job);
   }

@@ -46,13 +46,14 @@ export async function saveOwnData(
   );
   const named = wanted === null ? saved : [wanted.path];
   for (const place of await placesOf(engine, id, { named, limit: Infinity })) {
-    const { path, form, files } = place;
+    const { path, form, files, isUnknown } = place;
     if (wanted === null ? saved.includes(path) : wanted.path !== path) continue;
     const { keptAs, projectName, serviceName } = described(container, place);
     const key = wanted?.key ?? volumeKeyOf(serviceName, path);
     const ofKept = {
       [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
       [copyLabels.owner]: `${projectName}/${key}`,
+      ...(isUnknown === true && { [copyLabels.unknown]: 'true' }),
     };
     const present = wanted && (await engine.volumes.get(wanted.name));
     // A failed deployment has filled it from this very container, which has run again since.
@@ -102,7 +103,7 @@ export async function saveOwnData(
 
 function described(
   { id, name, labels, startedMs }: ContainerInfo,
-  { path, form, files }: DataPlace,
+  { path, form, files, isUnknown }: DataPlace,
 ): OwnData {
   const {
     'com.docker.compose.project': projectName = '',
@@ -117,6 +118,7 @@ function described(
     path,
     form,
     example: files.find(isDatabaseName) ?? files[0] ?? path,
+    ...(isUnknown === true && { isUnknown }),
     isKept: containerKeepsData(labels),
     keptAs: keptName(volume, {
       verb: 'written',

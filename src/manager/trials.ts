@@ -34,6 +34,7 @@ import type { TaskObject } from '../model/task-object.ts';
 import { acceptsConnections } from './outside-hosts.ts';
 import type { Records } from './records.ts';
 import type { Controller, Due } from './runner.ts';
+import { reasonToStay } from '../cluster/trials/migrations.ts';
 
 export type TrialParts = {
   readonly records: Records;
@@ -156,13 +157,16 @@ async function reach({ clock }: TrialParts, address: Address): Promise<OutsideDa
   return { ...address, reachedMs: (await acceptsConnections(address, clock)) ? clock.nowMs() : 0 };
 }
 
+/** `reason`: why the new version stays all the same. */
+type Finding = Evidence & { readonly reason?: string | undefined };
 type Case = { readonly work: Work; readonly running: RunningTrial; readonly problem: ClusterProblem };
 
 async function evidenceOf(
   parts: TrialParts,
-  { work, running: { trial, previous }, problem, period }: Case & { readonly period: Period },
+  { work, running, problem, period }: Case & { readonly period: Period },
   signal: AbortSignal,
-): Promise<Evidence | null> {
+): Promise<Finding | null> {
+  const { trial, previous } = running;
   const view = parts.records.read();
   const service = servicesOfProject(view, work.projectName).find(
     (one) => one.name === problem.serviceName,
@@ -171,7 +175,8 @@ async function evidenceOf(
   if (problem.subject.type === 'service')
     return evidenceOfContainers(containersOf(view, service), { ...period, sinceMs: problem.sinceMs });
   if (problem.kind !== 'route-failing') return null;
-  const text = evidenceOfRequests(await parts.visits(work.projectName, service.name, signal), {
+  const visits = await parts.visits(work.projectName, service.name, signal);
+  const text = evidenceOfRequests(visits, {
     ...period,
     formerMs: formerPeriod(view, work),
     deployedMs: beginningOf(trial),
@@ -182,13 +187,18 @@ async function evidenceOf(
   const task = [service, ...dependenciesOf(view, service)]
     .flatMap((one) => (changed.includes(one.name) ? containersOf(view, one) : []))
     .find((one) => !one.isDone);
-  return text === null ? null : { text: `${service.name} ${text}`, task };
+  if (text === null) return null;
+  return {
+    text: `${service.name} ${text}`,
+    task,
+    reason: reasonToStay(view, running, { service, visits }),
+  };
 }
 
 /** Fails the trial, unless a last look at the other services finds another cause. */
 async function convict(
   parts: TrialParts,
-  { work, running, problem, evidence: { text, task } }: Case & { readonly evidence: Evidence },
+  { work, running, problem, evidence: { text, task, reason } }: Case & { readonly evidence: Finding },
   signal: AbortSignal,
 ): Promise<void> {
   const { records, clock } = parts;
@@ -204,7 +214,12 @@ async function convict(
           task.containerName,
           kept ?? { log: await parts.lastLines(task, signal), health: null },
         );
-  const verdict = { serviceName: problem.serviceName ?? '', evidence: text, output };
+  const verdict = {
+    serviceName: problem.serviceName ?? '',
+    evidence: text,
+    output,
+    reasonToStay: reason,
+  };
   await records.write((view, idGenerator) => {
     const nowMs = clock.nowMs();
     const present = runningTrial(view, work.projectName, nowMs);

@@ -6,7 +6,14 @@ import type { StoredRevision } from './revisions/stored-revision.ts';
 import type { Variables } from './revisions/variables.ts';
 
 /** Work on compose files that the daemon gives to a child process. */
-export type SourceJob = RunJob | EditorJob | OverrideJob | AdditionsJob | MergeJob | RollbackJob;
+export type SourceJob =
+  | RunJob
+  | EditorJob
+  | OverrideJob
+  | AdditionsJob
+  | MergeJob
+  | RollbackJob
+  | RestoreJob;
 
 /** How the process of a job reaches the daemon, and which files it sees. */
 export type JobAccess = {
@@ -92,4 +99,24 @@ export type RollbackJob = {
   readonly override: string | undefined;
   readonly isDryRun: boolean;
   readonly timeoutMs: number | null;
+};
+
+/** Reads the files of a backup beside the present settings. */
+export type RestoreJob = {
+  readonly kind: 'restore';
+  readonly projectName: string;
+  /** The backup's deployment, without its mounted files. */
+  readonly saved: Deployment;
+  /** The variables that get their present values. */
+  readonly passwords: Readonly<Record<string, string>>;
+  readonly override: string;
+};
+
+export type RestoredSettings = {
+  /** The hosts of the present override file. */
+  readonly hosts: readonly string[];
+  /** That file, in which the added databases have the version and the volume of the backup. */
+  readonly override: string;
+  /** The backup's files, loaded with the present passwords. Absent if none has changed. */
+  readonly reloaded?: Omit<Deployment, 'options'>;
 };

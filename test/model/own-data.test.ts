@@ -41,11 +41,13 @@ test.for([
     '/tmp/a.db /app/.next/cache/a.png /app/storage/logs/a.txt /app/a.log /root/.cache/rows /app/a.pid',
     '',
   ],
-  ['/app/static/admin/a.css /app/static/img/a.png /app/config.json', ''],
+  ['/app/static/admin/a.css /app/static/img/a.png /app/config.json', 'unknown /app'],
+  ['/app/invoices/1.xml /app/invoices/2026/2.svg', 'unknown /app/invoices'],
+  ['/app/invoices/1.xml /app/invoices/1.pdf', 'directory /app/invoices'],
 ])('%s has the data "%s"', ([files, expected]) => {
   expect(
     placesOf(files.split(' '))
-      .map(({ form, path }) => `${form} ${path}`)
+      .map(({ form, path, isUnknown }) => `${isUnknown ? 'unknown' : form} ${path}`)
       .join(),
   ).toBe(expected);
 });

@@ -32,6 +32,7 @@ import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import { applicationData } from '../../cluster/decide/locations/application-data.ts';
+import { type FittedBackup, fitToSettings } from './present-settings.ts';
 
 type Wanted = {
   readonly project: string;
@@ -48,7 +49,7 @@ export async function chooseBackup(
   command: Command,
   archive: Archive,
   { project, from, snapshot: id, caller, isDataOnly = false, isIsolated, isRehearsal }: Wanted,
-): Promise<{ readonly backup: Manifest; readonly text: string; readonly savedMs: number }> {
+): Promise<FittedBackup & { readonly text: string; readonly savedMs: number }> {
   const all = await archive.list();
   const manifests = all.filter(isManifest);
   const nowMs = command.context.clock.nowMs();
@@ -97,8 +98,11 @@ export async function chooseBackup(
     );
   const copy =
     isDataOnly || project === from ? null : underName(saved, project, { isIsolated, isRehearsal });
-  const given =
-    copy?.backup ?? (isDataOnly ? dataAlone(command, saved, project) : inPlace(command, saved));
+  const isInPlace = copy === null && !isDataOnly;
+  const present = isInPlace ? presentOf(command, project) : null;
+  const { backup: given, overrideChange }: FittedBackup = isInPlace
+    ? await fitToSettings(command, inPlace(command, saved), { caller, present: present?.deployment })
+    : { backup: copy?.backup ?? dataAlone(command, saved, project) };
   const taken = copy?.backup.parts.find((one) => isOfOther(command, one, project));
   if (taken !== undefined)
     throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');
@@ -109,7 +113,7 @@ export async function chooseBackup(
   // NOTE: only after the checks above, because these tell whether two passwords are equal.
   if (isDataOnly) warnOfPasswords(command, saved, backup, { parts: backup.parts });
   else if (project === from)
-    warnOfPasswords(command, saved, presentOf(command, project) ?? saved, {
+    warnOfPasswords(command, given, present ?? given, {
       replaced: replacedValues(command, saved),
     });
   if (copy !== null) {
@@ -117,7 +121,12 @@ export async function chooseBackup(
     warnOfCopy(command, copy.dropped, { project, from, isIsolated });
   }
   const parts = withRecipeLoads(backup, { saved, isDataOnly });
-  return { backup: { ...backup, parts }, text, savedMs: Date.parse(found.snapshot.time) };
+  return {
+    backup: { ...backup, parts },
+    overrideChange,
+    text,
+    savedMs: Date.parse(found.snapshot.time),
+  };
 }
 
 function warnOfDamage(command: Command, { variables }: Archive): void {

@@ -3,6 +3,8 @@ import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { loadCommandOf, recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
+import type { Variables } from '../../model/revisions/variables.ts';
+import { variablesOf } from '../revisions/variables.ts';
 
 /* A database keeps its passwords in its data. Its image only reads the variables while the volume is empty. */
 
@@ -20,8 +22,7 @@ export function withRecipeLoads(
   return backup.parts.map((part) => {
     const { dump } = part;
     if (dump === undefined) return part;
-    const keepsLogins =
-      isDataOnly && (isOther || changedPasswords(saved, backup, dump.service).length > 0);
+    const keepsLogins = isOther ? isDataOnly : changedPasswords(saved, backup, dump.service).length > 0;
     return { ...part, dump: { ...dump, load: loadCommandOf(dump, { keepsLogins }) } };
   });
 }
@@ -58,6 +59,12 @@ export function warnOfPasswords(
   }
 }
 
+/** Without the generated passwords. Those belong to the data, so they are replaced with it. */
+export function chosenVariables(queries: Command['context']['queries'], project: string): Variables {
+  const all = Object.entries(variablesOf(queries, { project }));
+  return Object.fromEntries(all.filter(([, one]) => one.isGenerated !== true));
+}
+
 /** The password variables of a service that differ from the backup, with their present values. */
 function changedPasswords(saved: Deployed, present: Deployed, name: string): [string, unknown][] {
   const former = settingsOf(saved.deployment, name);
@@ -67,7 +74,7 @@ function changedPasswords(saved: Deployed, present: Deployed, name: string): [st
 }
 
 /** The variables of a service. One that names the file of a secret has the content of that secret. */
-function settingsOf(
+export function settingsOf(
   { project, secretData }: Manifest['deployment'],
   name: string,
 ): Record<string, unknown> {

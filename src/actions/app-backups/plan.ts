@@ -5,13 +5,14 @@ import { givenLoadCommand } from '../../model/backups/recipes/recipes.ts';
 import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
-import { type Variables, variableSets } from '../../model/revisions/variables.ts';
+import { variableSets } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import type { RestoreSource } from './restore.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import { claimedFor } from './targets.ts';
+import { chosenVariables } from './passwords.ts';
 
 /** The saved variables of production that the application has with another value. */
 export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {
@@ -40,12 +41,6 @@ export function variablesToAdd(
       ),
     ),
   };
-}
-
-/** Without the generated passwords. Those belong to the data, so they are replaced with it. */
-function chosenVariables(queries: Command['context']['queries'], project: string): Variables {
-  const all = Object.entries(variablesOf(queries, { project }));
-  return Object.fromEntries(all.filter(([, one]) => one.isGenerated !== true));
 }
 
 /** In: `COMMAND` or `VOLUME=COMMAND`. Errors: ENGINE_VOLUME_BACKUP. */
@@ -84,7 +79,10 @@ export function warnOfNewerFiles(command: Command, { backup, savedMs }: RestoreS
 }
 
 /** Says which data, variables, images and routes a restore changes. It shows no values. */
-export function reportPlan(command: Command, { backup, text, isDataOnly }: RestoreSource): void {
+export function reportPlan(
+  command: Command,
+  { backup, text, isDataOnly, overrideChange }: RestoreSource,
+): void {
   const {
     context: { queries },
     report,
@@ -107,6 +105,8 @@ export function reportPlan(command: Command, { backup, text, isDataOnly }: Resto
       `stops, and starts with ${isDataOnly === true ? 'its present' : "the backup's"} revision`,
     );
   if (isDataOnly === true) return;
+  if (overrideChange !== undefined)
+    say('Override file', "gets the backup's version and volume of the added database");
   const stored = variablesOf(queries, { project: project.name });
   for (const [set, all] of Object.entries(backup.variables)) {
     const names = Object.keys(all).map((name) =>

@@ -132,7 +132,7 @@ export async function sourceOf(
       command,
       `${project} stays isolated until it is removed: flotilla compose -p ${project} down -v`,
     );
-  const { backup, text, savedMs } = await chooseBackup(command, archive, {
+  const { backup, overrideChange, text, savedMs } = await chooseBackup(command, archive, {
     ...wanted,
     from,
     caller,
@@ -157,6 +157,7 @@ export async function sourceOf(
     },
     isDataOnly,
     isIsolated,
+    overrideChange,
     text: `snapshot ${text}`,
     savedMs,
     backupMs: from === project ? savedMs : undefined,

@@ -25,7 +25,7 @@ import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { appOptionRecords } from '../../model/app-options.ts';
-import { overrideRecords } from '../../model/revisions/override.ts';
+import { type OverrideChange, overrideRecords } from '../../model/revisions/override.ts';
 import { restoreVariables } from '../revisions/variables.ts';
 import { type Command, locked, recordAside, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -51,6 +51,8 @@ export type RestoreSource = {
   /** It is a part of this import from Docker: the data goes to the caller's node, and nothing starts. */
   readonly importId?: string;
   readonly savedMs: number;
+  /** Is stored with the data, unless somebody has changed the file meanwhile. */
+  readonly overrideChange?: OverrideChange | undefined;
   /** The restored volumes count as backed up at this time. */
   readonly backupMs: RestoreRecord['backupMs'];
   /** Puts the files of a part beside their place (`asideOf`). Returns their inode. */
@@ -233,6 +235,12 @@ async function replace(restoring: Restoring): Promise<void> {
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
     if (backup.options !== undefined && table.get(appOptionRecords, project) === null)
       table.put(appOptionRecords, project, backup.options);
+    const { overrideChange } = restoring;
+    if (
+      overrideChange !== undefined &&
+      table.get(overrideRecords, project)?.text === overrideChange.replaces
+    )
+      table.put(overrideRecords, project, { text: overrideChange.text });
     // Only an admin may store an override file.
     if (
       backup.override !== undefined &&

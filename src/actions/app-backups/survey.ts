@@ -81,7 +81,7 @@ export async function survey(
     const changed: string[] = [];
     for await (const { kind, path } of engine.fileChanges(id))
       if (kind !== 'deleted' && changed.push(path) === changesMax) break;
-    const found = await engine.ownData(id);
+    const found = (await engine.ownData(id)).filter((one) => one.isUnknown !== true);
     for (const one of found)
       gaps.push({
         data: ownDataText(one),

@@ -1,15 +1,16 @@
-import { isAppError, messageOf } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
+import { messageOf } from '../../base/app-error.ts';
 import type { Controller } from '../../manager/runner.ts';
 import { type LoneImage, loneImages } from '../../manager/protection.ts';
 import type { Protection } from '../../model/backups/protection.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ManagerContext } from '../context.ts';
-import { copyFromAnyNode, imagesOn, whileUp } from './node-images.ts';
+import { copyFromAnyNode, whileUp } from './node-images.ts';
+import { type FormerImage, formerImagesOf } from '../../cluster/decide/lone-images.ts';
+import { findImageOn, holdersIn } from './former-images.ts';
 
 // A failover must need no registry, so the image of a service that runs on one node is also kept on a second one.
+// The same holds for the images of the revision to which a rollback would return.
 
-const answerMsMax = 3_000;
 /** Changes within this time are looked at together. */
 const settleMs = 1_000;
 const retryMs = 60_000;
@@ -23,10 +24,15 @@ export function spareImages(context: ManagerContext): Controller {
   let restUntilMs = new Map<string, number>();
   let hasNews = true;
   let nextMs = Infinity;
+  /** null after a change that may lead to other ones. Finding them compares the files of revisions. */
+  let former: readonly FormerImage[] | null = null;
   return {
     name: 'spare images',
-    concerns: ({ events }) =>
-      (hasNews ||= events.some(({ object }) => object.kind === 'task' || object.kind === 'node')),
+    concerns: ({ events }) => {
+      const kinds = new Set(events.map(({ object }) => object.kind));
+      if (kinds.has('revision') || kinds.has('node')) former = null;
+      return (hasNews ||= former === null || kinds.has('task'));
+    },
     due: () => {
       if (hasNews) return [{ key: 'all', basis: 'news', delayMs: settleMs }];
       return nextMs === Infinity
@@ -36,7 +42,8 @@ export function spareImages(context: ManagerContext): Controller {
     run: async (_, signal) => {
       hasNews = false;
       const next = new Map<string, number>();
-      for (const image of loneImages(records)) {
+      former ??= formerImagesOf(records.read());
+      for (const image of [...loneImages(records), ...former]) {
         const key = keyOf(image);
         let untilMs = next.get(key) ?? restUntilMs.get(key) ?? 0;
         if (untilMs <= clock.monotonicMs()) {
@@ -60,19 +67,26 @@ export function spareImages(context: ManagerContext): Controller {
 }
 
 /** A node that has booted may have an older disk. */
-function keyOf({ id, others }: LoneImage): string {
-  return [id, ...others.map((one) => `${one.id}/${one.bootId}`)].join(' ');
+function keyOf(image: LoneImage | FormerImage): string {
+  const nodes = 'nodes' in image ? image.nodes : image.others;
+  return [image.id, ...nodes.map((one) => `${one.id}/${one.bootId}`)].join(' ');
 }
 
 /** Errors: those of the last node that was tried. */
-async function keepCopy(context: ManagerContext, image: LoneImage, signal: AbortSignal): Promise<void> {
-  if (await hasCopy(context, image)) return;
-  const { id, others } = image;
+async function keepCopy(
+  context: ManagerContext,
+  image: LoneImage | FormerImage,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id } = image;
+  const among = await holdersOf(context, image);
+  if (among.length !== 1) return;
+  const others = 'nodes' in image ? image.nodes.filter((one) => !among.includes(one)) : image.others;
   for (const target of others) {
     using up = whileUp(context.queries, target.id);
     try {
       const either = AbortSignal.any([signal, up]);
-      await copyFromAnyNode(context, { id, node: target.id, among: [image.node], signal: either });
+      await copyFromAnyNode(context, { id, node: target.id, among, signal: either });
       return context.log.info('cluster.image-copied', { image: id, node: target.hostname });
     } catch (error) {
       if (signal.aborted || target === others.at(-1)) throw error;
@@ -80,17 +94,12 @@ async function keepCopy(context: ManagerContext, image: LoneImage, signal: Abort
   }
 }
 
-async function hasCopy({ node, clock }: ManagerContext, { id, others }: LoneImage): Promise<boolean> {
-  using late = timeout(clock, answerMsMax);
-  const isOn = async (one: NodeObject): Promise<boolean> => {
-    try {
-      return (await imagesOn(node(one.id)).find(id, [], late)).id === id;
-    } catch (error) {
-      if (!late.aborted && !isAppError(error)) throw error;
-      return false;
-    }
-  };
-  return (await Promise.all(others.map(isOn))).includes(true);
+async function holdersOf(
+  context: ManagerContext,
+  image: LoneImage | FormerImage,
+): Promise<NodeObject[]> {
+  if ('nodes' in image) return holdersIn(await findImageOn(context, image));
+  return [image.node, ...holdersIn(await findImageOn(context, { id: image.id, nodes: image.others }))];
 }
 
 /** The nodes that an application can't do without, because no second node has an image yet. */
@@ -99,7 +108,7 @@ export async function imageRisks(
   projectName: string,
 ): Promise<Protection['risks']> {
   const risks = loneImages(context.records, projectName).map(async (image) =>
-    (await hasCopy(context, image))
+    (await holdersOf(context, image)).length > 1
       ? []
       : {
           node: image.node.hostname,

@@ -18,8 +18,16 @@ export function lastingTasks({ queries }: ManagerContext, project: string): Task
     );
 }
 
-/** What the containers of these tasks have written outside of their volumes, on the nodes that answer. */
+/** The databases and uploads that the containers of these tasks have written outside of their volumes. */
 export async function ownDataOf(
+  context: ManagerContext,
+  tasks: readonly TaskObject[],
+): Promise<OwnData[]> {
+  return (await writtenOutsideBy(context, tasks)).filter((one) => one.isUnknown !== true);
+}
+
+/** The same with the files of an unknown kind. It only has those of the nodes that answer. */
+export async function writtenOutsideBy(
   context: ManagerContext,
   tasks: readonly TaskObject[],
 ): Promise<OwnData[]> {

@@ -2,7 +2,7 @@ import { findOwnData, saveOwnData } from '../../api/own-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { waitUntil } from '../../base/wait-until.ts';
-import { isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
+import { isOldCopy, keptAdvice, keptUntilMs } from '../../model/data/data-hold.ts';
 import {
   type AppWithData,
   isOwnDatabase,
@@ -27,7 +27,7 @@ import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Admitted } from '../projects/deployment/apply.ts';
 import { startedServices } from '../projects/preflight.ts';
-import { lastingTasks, ownDataOf, recordSavedData } from './find.ts';
+import { lastingTasks, ownDataOf, recordSavedData, writtenOutsideBy } from './find.ts';
 
 type Events = AsyncGenerator<ChangeEvent, void, undefined>;
 
@@ -45,7 +45,7 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
   const { control } = context;
   const projectName = deployment.project.name;
   const takings = await takingsOf(admitted);
-  const others = (await ownDataOf(context, keepingTasks(admitted))).filter(
+  const others = (await writtenOutsideBy(context, keepingTasks(admitted))).filter(
     (one) => one.isKept && !takings.some(({ data }) => data.keptAs === one.keptAs),
   );
   const before = [...others, ...takings.map((one) => one.data)];
@@ -84,11 +84,11 @@ export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) =
 export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: readonly OwnData[]): void {
   const { project, commit, redeploy } = admitted.deployment;
   const hasKey = project.services[data.serviceName]?.[keepDataKey] === true;
-  if (commit === undefined || redeploy !== undefined || !hasKey) return;
+  if (commit === undefined || redeploy !== undefined || !hasKey || data.isUnknown === true) return;
   const copies = admitted.context.queries
     .all('volume')
     .filter((one) => one.ownerName === project.name && one.desired === 'present' && isOldCopy(one))
-    .filter((one) => one.labels[ownDataLabels.path] === data.path);
+    .filter((one) => one.labels[ownDataLabels.path] === data.path && keptUntilMs(one) === undefined);
   if (copies.length < savedCopiesMax) return;
   const advice = ownDataAdvice(data, appWith(admitted, found));
   throw new AppError({
@@ -210,7 +210,16 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     await recordSavedData(context);
   }
   const names = new Set(queries.all('volume').map((one) => one.name));
-  const kept = before.filter(({ keptAs }) => names.has(keptAs));
+  const saved = before.filter(({ keptAs }) => names.has(keptAs));
+  const kept = saved.filter((one) => one.isUnknown !== true);
+  for (const { keptAs, example, containerName } of saved.filter((one) => one.isUnknown === true))
+    yield {
+      kind: 'progress',
+      id: `Volume ${keptAs}`,
+      status: 'done',
+      text: 'Kept',
+      details: `for a week, with files that ${containerName} had written, such as ${example}`,
+    };
   const isMounted = ({ serviceName, path }: OwnData): boolean =>
     project.services[serviceName]?.volumes?.some(({ target = '' }) => writtenPathOf(target) === path) ===
     true;

@@ -23,7 +23,7 @@ export async function reportedOwnData({ engine, clock, log }: Context): Promise<
     const found: OwnData[] = [];
     for (const id of ids)
       await engine.ownData(id).then(
-        (own) => found.push(...own),
+        (own) => found.push(...own.filter((one) => one.isUnknown !== true)),
         // It may have been removed meanwhile.
         (error: unknown) => log.debug('own-data.not-searched', { container: id, error: String(error) }),
       );

@@ -19,14 +19,22 @@ export const dataOnNodeActions: readonly Action[] = [
   action(findDatabasesOnNode, async ({ engine }, { body: { source } }) => {
     const path = await hostPathOf(engine, source);
     if (path === null) return [];
-    return findDatabases(path, databaseRule, searchedEntriesMax).databases.map((name) => join(source, name));
+    return findDatabases(path, databaseRule, searchedEntriesMax).databases.map((name) =>
+      join(source, name),
+    );
   }),
   action(measureDataOnNode, async ({ engine, clock }, { body: { source } }, { signal }) => {
     const path = await hostPathOf(engine, source);
     using late = timeout(clock, measureMsMax);
-    const tree = path === null ? undefined : (await measureTrees([path], AbortSignal.any([signal, late]))).get(path);
+    const tree =
+      path === null
+        ? undefined
+        : (await measureTrees([path], AbortSignal.any([signal, late]))).get(path);
     const { sizeBytes = 0, modified } = tree ?? {};
-    return { sizeBytes, ageMs: modified === undefined ? null : Math.max(0, clock.nowMs() - modified.newestMs) };
+    return {
+      sizeBytes,
+      ageMs: modified === undefined ? null : Math.max(0, clock.nowMs() - modified.newestMs),
+    };
   }),
   action(tryLoginOnNode, async ({ engine }, { body }, { signal }) => {
     const login = databases.find((one) => one.family === body.family)?.login;
@@ -42,7 +50,9 @@ export const dataOnNodeActions: readonly Action[] = [
       signal,
     });
     let output = '';
-    session.onOutput((_, chunk) => void (output = (output + Buffer.from(chunk).toString()).slice(-outputCharsMax)));
+    session.onOutput(
+      (_, chunk) => void (output = (output + Buffer.from(chunk).toString()).slice(-outputCharsMax)),
+    );
     if ((await session.exitCode) === 0) return 'accepted';
     return output.includes(login.rejection) ? 'rejected' : 'unclear';
   }),

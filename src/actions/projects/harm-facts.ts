@@ -22,7 +22,11 @@ export async function findHarmFacts(
   if (change === null) return undefined;
   const [uses, logins] = await Promise.all([
     Promise.all(dataSwitchesOf(change).map((one) => measureBoth(parts, one, signal))),
-    Promise.all(passwordChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : []))),
+    Promise.all(
+      passwordChangesOf(change).map(async (one) =>
+        (await isRejected(parts, one, signal)) ? one.key : [],
+      ),
+    ),
   ]);
   return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
 }
@@ -48,7 +52,9 @@ async function measureBoth(
         return { sizeBytes, writtenMs: ageMs === null ? null : clock.nowMs() - ageMs };
       },
     });
-    const [newest] = [...answersOf(results).values()].sort((a, b) => (b.writtenMs ?? 0) - (a.writtenMs ?? 0));
+    const [newest] = [...answersOf(results).values()].sort(
+      (a, b) => (b.writtenMs ?? 0) - (a.writtenMs ?? 0),
+    );
     return newest === undefined ? [] : [[place.source, newest]];
   });
   return (await Promise.all(measured)).flat();
@@ -60,7 +66,12 @@ async function isRejected(
   signal: AbortSignal,
 ): Promise<boolean> {
   // The official image of PostgreSQL trusts its loopback address.
-  const login = { containerId: task.containerId, family, user, host: task.attachments[0]?.ip ?? '127.0.0.1' };
+  const login = {
+    containerId: task.containerId,
+    family,
+    user,
+    host: task.attachments[0]?.ip ?? '127.0.0.1',
+  };
   const [result] = await askNodes(parts, {
     nodes: parts.queries.all('node').filter(({ id }) => id === task.nodeId),
     msMax: answerMsMax,

@@ -33,7 +33,8 @@ export const clusterCodes = {
   CLUSTER_FILES_ELSEWHERE:
     'A mounted path has files on a node other than the one that the service gets (warning).',
   CLUSTER_FILES_NOT_PLACED: 'A node did not get the files of a revision.',
-  CLUSTER_DATA_HIDDEN: 'A change would take a service back to older data, or remove the only service with some data.',
+  CLUSTER_DATA_HIDDEN:
+    'A change would take a service back to older data, or remove the only service with some data.',
   CLUSTER_LOCKED_OUT: 'A change would give a service a password that its database rejects.',
   CLUSTER_DATA_LEFT_BEHIND:
     'A service would start without the data that it had; a warning if that seems to be intended.',

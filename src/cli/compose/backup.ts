@@ -9,6 +9,7 @@ import { formatTable } from '../print/table.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 import { usage } from './options.ts';
 import { projectNameOf } from './project-name.ts';
+import { likelyBackup, pauseBeforeRestore } from '../commands/backups/restore-pause.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -44,7 +45,16 @@ export async function restore(
   const isToGiveUp = options['giveUp'] === true;
   if (isToGiveUp && Object.keys(chosen).length > 0)
     throw usage('--give-up restores nothing, so it takes no other flag of a restore');
-  const body = isToGiveUp ? { isToGiveUp } : { ...(await repositoryOf(options, context)), ...chosen };
+  const repository = isToGiveUp ? {} : await repositoryOf(options, context);
+  const body = isToGiveUp ? { isToGiveUp } : { ...repository, ...chosen };
+  if (options['pauses'] === true && context.err.isTty && !isToGiveUp && chosen.isDryRun !== true) {
+    const { from = project, snapshot } = options;
+    const all = await (
+      await context.daemon()
+    ).call(listProjectBackups, { project: String(from), body: repository });
+    const found = likelyBackup(all, typeof snapshot === 'string' ? snapshot : undefined);
+    if (found !== undefined) await pauseBeforeRestore(context, project, found);
+  }
   const call = (client: ApiClient, signal: AbortSignal): AsyncIterable<ChangeEvent> =>
     client.events(restoreProject, { project, body }, signal);
   if (isToGiveUp) return followData(context, 'restore', call, flags);

@@ -27,7 +27,13 @@ import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
 import { stableText } from './stable-text.ts';
 import type { KeptSource } from '../../model/revisions/revision-source.ts';
 import { recordOf } from '../state/records.ts';
-import { checkSourceSize, forgetSources, keepSource, keepTypedFiles } from './revisions/kept-source.ts';
+import {
+  checkSourceSize,
+  filesEditedSince,
+  forgetSources,
+  keepSource,
+  keepTypedFiles,
+} from './revisions/kept-source.ts';
 import { isCrashing } from '../../model/problems/crashing.ts';
 
 /** The number of revisions that are kept for each application. */
@@ -98,7 +104,11 @@ export function recordRevision(
     isEqual([kept ?? null, texts], [same.kept ?? null, same.source ?? []])
   )
     return [];
-  const record = newRecord(view, deployment, { deployed, origin });
+  const editedFiles = isRepeated ? filesEditedSince(view, same, deployment) : [];
+  const record = {
+    ...newRecord(view, deployment, { deployed, origin }),
+    ...(editedFiles.length > 0 && { editedFiles }),
+  };
   const isUpdated = isRepeated && (isAmendment(deployment) || isSameDeployer(same.deployment, record));
   const number = (last?.number ?? 0) + (isUpdated ? 0 : 1);
   const originalMs = isUpdated ? same.originalMs : (origin?.originalMs ?? origin?.createdMs);
@@ -121,7 +131,16 @@ export function recordRevision(
 /** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
 function newRecord(
   view: View,
-  { project, options, request, commit, restores, restoredFrom, loadedFrom, spared = [] }: PreparedDeployment,
+  {
+    project,
+    options,
+    request,
+    commit,
+    restores,
+    restoredFrom,
+    loadedFrom,
+    spared = [],
+  }: PreparedDeployment,
   {
     deployed,
     origin,

@@ -205,7 +205,7 @@ export function revisionProject(view: View, projectName: string, number: number)
 
 type ShownRecord = Omit<
   DeploymentRecord,
-  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore' | 'spared'
+  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore' | 'spared' | 'editedFiles'
 >;
 
 export type RevisionSummary = ShownRecord & {
@@ -289,6 +289,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     undelivered: _undelivered,
     failingBefore: _failingBefore,
     spared: _spared,
+    editedFiles: _editedFiles,
     error: _error,
     ...shown
   } = revision.deployment ?? {};

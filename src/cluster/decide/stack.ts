@@ -211,7 +211,10 @@ export function decideStack(
         )
       : []),
   ];
-  const harms = [...checkRemainder(view, comparison, changes), ...checkStayingWriters(view, deployment, changes)];
+  const harms = [
+    ...checkRemainder(view, comparison, changes),
+    ...checkStayingWriters(view, deployment, changes),
+  ];
   if (harms.every((one) => one.severity !== 'error'))
     harms.push(...checkSecondServers(view, changes, deployment));
   if (harms.some((one) => one.severity === 'error'))

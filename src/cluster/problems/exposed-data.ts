@@ -44,7 +44,11 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
  */
 export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
   const saved = allOf(view, 'volume').filter(
-    (one) => ownDataLabels.path in one.labels && isOldCopy(one) && one.desired === 'present',
+    (one) =>
+      ownDataLabels.path in one.labels &&
+      isOldCopy(one) &&
+      !(copyLabels.unknown in one.labels) &&
+      one.desired === 'present',
   );
   for (const { name, labels, ownerName: projectName, createdMs } of saved.sort(
     (a, b) => a.createdMs - b.createdMs,

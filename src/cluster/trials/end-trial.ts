@@ -8,12 +8,14 @@ import type { RunningTrial } from '../decide/releases/running-trial.ts';
 import { differenceOf } from '../decide/revisions/code-and-settings.ts';
 import { putRecord, recordOf } from '../state/records.ts';
 import { get, type View } from '../state/view.ts';
+import { lastMigrationOf } from '../decide/releases/one-offs.ts';
 
 /** `evidence`: one line of our own words. `output`: the lines of `evidenceLines`. */
 export type Verdict = {
   readonly serviceName: string;
   readonly evidence: string;
   readonly output: readonly string[];
+  readonly reasonToStay?: string | undefined;
 };
 
 /** Fails the release of a trial, and the run that has begun it. */
@@ -31,7 +33,9 @@ export function failTrial(
   const cause = `revision ${number} has failed its trial: ${evidence}`;
   const message = [cause, ...output.map((line) => `  ${line}`)].join('\n');
   const { variables, hasOtherOverride } = differenceOf(view, { before: previous, after: revision });
+  const migration = lastMigrationOf(view, projectName, release);
   const trial = {
+    ...(migration && { migration: migration.name }),
     revision: number,
     evidence,
     services: [serviceName, ...changedSince(view, previous)],

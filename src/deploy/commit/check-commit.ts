@@ -8,6 +8,7 @@ import { deployLoaded } from '../deploy.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
+import { refuseMergedDatabases } from './merged-databases.ts';
 
 /** A check of a build can't succeed before the images that it starts from are built, so only these errors count. */
 const buildRefusals = /^(?:DAEMON_NOT_PERMITTED|ENGINE_BUILD_NOT_ALLOWED|CLI_USAGE|CLI_BUILD_CONTEXT)$/;
@@ -20,6 +21,7 @@ export async function* checkCommit(
   { loaded, tested }: { readonly loaded: LoadedProject; readonly tested: LoadedProject | null },
   access: Access,
 ): Reporting {
+  await refuseMergedDatabases(loaded, access.client);
   const reasons = new Map<string, Diagnostic>();
   const note = (error: unknown, path: string): void => {
     if (!isAppError(error) || access.signal?.aborted === true) throw error;

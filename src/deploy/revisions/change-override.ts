@@ -108,7 +108,7 @@ export async function addToOverrideFile(
   return { text, replaces: stored };
 }
 
-async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {
+export async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {
   const opened = await lastOf(openSource(source, client));
   const isStack = opened.revision?.source.isStack;
   const loading = loadGenerating(opened, { services: [], isStack }, { client: null });

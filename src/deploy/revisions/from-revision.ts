@@ -62,7 +62,7 @@ export function fromRevision(
 }
 
 /** The override file that a revision was deployed with. */
-function overrideIn(source: OpenedRevision['source']): string | undefined {
+export function overrideIn(source: OpenedRevision['source']): string | undefined {
   const content = source.files[overridePath];
   return content == null ? undefined : decodeSaved(bytesFromBase64(content));
 }

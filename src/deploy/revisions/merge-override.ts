@@ -35,7 +35,7 @@ export async function withOverride(job: MergeJob, client: Client<unknown>): Prom
   );
 }
 
-function asRevision({
+export function asRevision({
   loadedFrom,
   project,
   workingDir,

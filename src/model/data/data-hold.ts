@@ -69,6 +69,8 @@ export const copyLabels = {
   perNode: 'io.flotilla.removed-per-node',
   /** Only for an anonymous volume whose service was removed. Nobody has asked to delete it, so it never expires. */
   lasting: 'io.flotilla.removed-lasting',
+  /** Only for files of an unknown kind that a container has written outside its volumes. They expire. */
+  unknown: 'io.flotilla.written-unknown',
 } as const;
 
 /** `shop_db.moved-2026-03-01-k3f9x2` */
@@ -84,7 +86,7 @@ export function keptName(
 /** How long the data of a removed volume or application is kept. */
 export const keptMs: number = 7 * 24 * 60 * 60_000;
 
-/** When a removed volume that was set aside is deleted. Other kept volumes stay until the user removes them. */
+/** When a removed volume, or one with unknown files, is deleted. Other kept volumes stay until the user removes them. */
 export function keptUntilMs({
   labels,
   createdMs,
@@ -92,7 +94,8 @@ export function keptUntilMs({
   readonly labels: Readonly<Record<string, string>>;
   readonly createdMs: number;
 }): number | undefined {
-  return copyLabels.removedId in labels && !(copyLabels.lasting in labels)
+  const isUnknown = copyLabels.unknown in labels && isOldCopy({ labels });
+  return isUnknown || (copyLabels.removedId in labels && !(copyLabels.lasting in labels))
     ? createdMs + keptMs
     : undefined;
 }

@@ -14,7 +14,9 @@ export type WrittenFiles = {
   readonly named: readonly string[];
 };
 
-export type DataPlace = Pick<OwnData, 'path' | 'form'> & { readonly files: readonly string[] };
+export type DataPlace = Pick<OwnData, 'path' | 'form' | 'isUnknown'> & {
+  readonly files: readonly string[];
+};
 
 const scratch = new RegExp(
   String.raw`^/(?:tmp|run|dev|var/(?:tmp|run|lock|spool|lib/(?:apt|dpkg|rpm|nginx|php))|lib/apk)/|` +
@@ -41,7 +43,10 @@ const settingsName =
 const codeName =
   /\.(?:[cm]?[jt]sx?|py|rb|php|jar|css|html|prisma|sql|sh)$|^(?:package\.json|migrations|bin|js|css)$/;
 
-/** Finds the databases and uploads among a container's files, and groups them by the place that a volume would have. */
+/**
+ * Finds the databases and uploads among a container's files, and groups them by the place that a volume would have.
+ * After them come the places with other files that are not known to be temporary.
+ */
 export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFiles): DataPlace[] {
   const places = new Map<string, DataPlace & { readonly files: string[] }>();
   const add = (path: string, form: DataPlace['form'], file: string): void => {
@@ -69,6 +74,7 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
         : [],
     ),
   );
+  const unknown: string[] = [];
   for (const [dir, own] of Map.groupBy(others, parentOf)) {
     const isOfServer = isDatabaseDirectory(own.map(nameOf));
     const databases = new Set(databaseFilesAmong(own.map((one) => ({ name: one, head: headOf(one) }))));
@@ -79,7 +85,13 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
       const isUpload =
         uploads !== undefined ||
         (!temporaryDir.test(file) && ((dataDir.test(file) && !compiledCode.test(file)) || hasDataName));
-      if (!isDatabase && (!isUpload || system.test(file))) continue;
+      if (!isDatabase && system.test(file)) continue;
+      if (!isDatabase && !isUpload) {
+        const isOfBuild =
+          compiledCode.test(file) || (built.has(topAdded(dir)) && namesInImage(dir) === null);
+        if (!isOfBuild && !temporaryDir.test(file)) unknown.push(file);
+        continue;
+      }
       const path = isDatabase ? dir : (uploads ?? topAdded(dir));
       if (!hasCode(path)) add(path, 'directory', file);
       else if (isLinkedFile(withoutLog(file))) add(withoutLog(file), 'file', file);
@@ -88,9 +100,22 @@ export function ownDataPlaces({ files, headOf, namesInImage, named }: WrittenFil
   }
   const isCovered = (path: string): boolean =>
     path !== '/' && (places.get(parentOf(path))?.form === 'directory' || isCovered(parentOf(path)));
-  return [...places.values()].filter(({ path }) => named.includes(path) || !isCovered(path));
+  const known = [...places.values()].filter(({ path }) => named.includes(path) || !isCovered(path));
+  const byDir = Map.groupBy(
+    unknown.filter((one) => !isCovered(one)),
+    (one) => topAdded(parentOf(one)),
+  );
+  const groups = byDir.size > unknownPlacesMax ? new Map([['/', [...byDir.values()].flat()]]) : byDir;
+  return [
+    ...known.map((one) => ({ ...one, files: [...one.files, ...(groups.get(one.path) ?? [])] })),
+    ...[...groups].flatMap(([path, own]): DataPlace[] =>
+      places.has(path) ? [] : [{ path, form: 'mixed', files: own, isUnknown: true }],
+    ),
+  ];
 }
 
+/** Unknown files in more directories than this are kept together. */
+const unknownPlacesMax = 5;
 const codeDepthMax = 3;
 
 /** Whether a volume at this directory would hide code of the image, also in its subdirectories. */

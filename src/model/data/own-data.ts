@@ -1,4 +1,4 @@
-import { flag, named, object, oneOf, text, type ValueOf } from '../../base/shape.ts';
+import { flag, named, object, oneOf, optional, text, type ValueOf } from '../../base/shape.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { optionCommand } from '../app-options.ts';
 import { isDatabaseName, linkedSuffix, settingsOwnerOf } from '../generated-keys.ts';
@@ -10,7 +10,8 @@ export const ownDataShape = named(
   'OwnData',
   'A database or uploads that a container has written outside of its mounts. `path` is a `directory` that can become ' +
     'a volume, a database `file` beside code, or a `mixed` directory with code. `isKept`: the removal of the ' +
-    'container saves it as the volume `keptAs`.',
+    'container saves it as the volume `keptAs`. `isUnknown`: nothing shows that the files matter, so they raise ' +
+    'no alarm, and that volume expires.',
   object({
     containerId: text,
     containerName: text,
@@ -21,6 +22,7 @@ export const ownDataShape = named(
     example: text,
     isKept: flag,
     keptAs: text,
+    isUnknown: optional(flag),
   }),
 );
 

@@ -55,6 +55,8 @@ export type FailedTrial = {
   readonly services: readonly string[];
   /** The bad version came with new settings, which the previous revision lacks. */
   readonly lacksSettings: boolean;
+  /** The one-off that has run with the bad version. No return undoes its work. */
+  readonly migration?: string;
 };
 
 /** Whether the services of a failed trial have returned to the former code, but still lack the present settings. */

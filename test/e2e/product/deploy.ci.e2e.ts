@@ -61,7 +61,7 @@ test('the first deployment says what it lacks, and only an admin grants permits'
   first.write({ '.env': 'KEY=mine' });
   expect(await first.run('deploy')).toEqual({
     code: 1,
-    output: expect.stringContaining('add --env-file .env'),
+    output: expect.stringContaining('--keep-existing --env-file .env'),
   });
   expect((await first.run('deploy --env-file .env')).output).toContain('add --grant');
   for (const line of ['deploy --grant', 'deploy -p other'])

@@ -22,7 +22,12 @@ import { allChecks, type Check, checksWithoutData, pinned, planDeployment } from
 /* These calls reject what `up` would reject. They deploy to a simulated copy of the cluster, and change nothing. */
 
 /** The warnings that a plan shows. */
-const dangerCodes = ['CLUSTER_SEVERAL_WRITERS', 'CLUSTER_BACKUP_ABANDONED', 'CLUSTER_DATA_HIDDEN', 'CLUSTER_LOCKED_OUT'];
+const dangerCodes = [
+  'CLUSTER_SEVERAL_WRITERS',
+  'CLUSTER_BACKUP_ABANDONED',
+  'CLUSTER_DATA_HIDDEN',
+  'CLUSTER_LOCKED_OUT',
+];
 
 /** `up --dry-run`: the events that `up` would report. */
 export async function* dryRunUp(

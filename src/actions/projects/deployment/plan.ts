@@ -43,6 +43,7 @@ export type Check = (
 /** The checks before the change, in their order. */
 export const allChecks: readonly Check[] = [
   checkPolicies,
+  checkFormerImages,
   surveyMachines,
   checkLinks,
   checkNeeds,
@@ -65,7 +66,10 @@ export async function* planDeployment(
   const choice = new ImageChoice(context, request.deployment, { ...caller, nodeId: imagesOn, isDryRun });
   await choice.fromNodes();
   const withImages = await withImageCommands(context.engine, { ...located, images: choice.pins() });
-  const deployment = { ...withImages, harmFacts: await findHarmFacts(context, withImages, caller.signal) };
+  const deployment = {
+    ...withImages,
+    harmFacts: await findHarmFacts(context, withImages, caller.signal),
+  };
   const checked = await createPacer(context.clock)(() => context.control.check(deployment));
   const warnings = await choice.fromRegistries(checked);
   let plan: DeploymentPlan = {
@@ -132,6 +136,13 @@ async function checkPolicies(plan: DeploymentPlan): Promise<void> {
   if (!deployment.options.noRecreate) return;
   const services = startedServices(deployment).map(([name]) => name);
   await admitStart(context, caller, { projectName: deployment.project.name, services });
+}
+
+async function checkFormerImages({ context, deployment, checked }: DeploymentPlan): Promise<void> {
+  if (deployment.restores !== undefined)
+    await (
+      await import('../../images/former-images.ts')
+    ).requireFormerImages(context, deployment, checked);
 }
 
 async function* surveyMachines(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, Surveyed | void> {

@@ -35,7 +35,8 @@ export async function* rollback(
   await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
-  const harmFacts = deployment === null ? undefined : await findHarmFacts(context, deployment, caller.signal);
+  const harmFacts =
+    deployment === null ? undefined : await findHarmFacts(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
   if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
   if (deployment !== null) {

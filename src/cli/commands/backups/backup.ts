@@ -63,7 +63,7 @@ const rm = defineCommand('backup rm', runRm, (command) =>
 
 function ofCompose(name: string, original: 'backup' | 'backups' | 'restore'): Definition {
   return composeVerb({ words: `backup ${name}`, original }, async (context, flags, { options }) =>
-    (await import('../../compose/backup.ts'))[original](context, flags, options),
+    (await import('../../compose/backup.ts'))[original](context, flags, { ...options, pauses: true }),
   );
 }
 

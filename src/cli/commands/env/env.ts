@@ -44,7 +44,10 @@ const set = defineAppCommand('env set', runSet, {
       .argument('[key=value...]', 'A key alone takes its value from your shell')
       .option('--env-file <file>', 'Read variables from a file with the syntax of .env', collectText)
       .option('--keep-existing', 'Only add the variables that have no stored value yet')
-      .option('--from-revision <number>', 'Give these keys the stored values that they had in that revision')
+      .option(
+        '--from-revision <number>',
+        'Give these keys the stored values that they had in that revision',
+      )
       .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
       .option('--inherit', "For tests and previews: give these keys production's values"),
 });
@@ -85,7 +88,13 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
     throw usage('--inherit takes keys without values');
   const place = placeOf(parsed);
   if (typeof options['fromRevision'] === 'string') {
-    if (isInherited || options['keepExisting'] === true || files.length > 0 || args.length < 2 || args.some((one) => one.includes('=')))
+    if (
+      isInherited ||
+      options['keepExisting'] === true ||
+      files.length > 0 ||
+      args.length < 2 ||
+      args.some((one) => one.includes('='))
+    )
       throw usage('--from-revision takes keys without values, and no other source of values');
     const wanted = { ...place, revision: options['fromRevision'], names: args.slice(1) };
     return change(parsed, context, await formerVariables(context, wanted));
@@ -102,7 +111,10 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
     throw usage('there is nothing to set: give KEY=VALUE, or --env-file with variables');
   const isSecret = typeof options['secret'] === 'boolean' ? options['secret'] : undefined;
   const keepsExisting = options['keepExisting'] === true;
-  const wanted = files.length > 0 || keepsExisting ? await reportReplaced(context, { ...place, keepsExisting }, all) : all;
+  const wanted =
+    files.length > 0 || keepsExisting
+      ? await reportReplaced(context, { ...place, keepsExisting }, all)
+      : all;
   return change(
     parsed,
     context,

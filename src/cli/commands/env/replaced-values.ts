@@ -15,9 +15,12 @@ export async function reportReplaced(
 ): Promise<Pairs> {
   const client = await context.daemon();
   const stored = new Map(Object.entries(await client.call(readVariables, owner)));
-  const names = [...new Map(pairs)].flatMap(([name, value]) => ((stored.get(name)?.value || value) === value ? [] : name));
+  const names = [...new Map(pairs)].flatMap(([name, value]) =>
+    (stored.get(name)?.value || value) === value ? [] : name,
+  );
   if (keepsExisting) {
-    if (names.length > 0) await context.err.write(`These keep their stored values: ${names.join(', ')}\n`);
+    if (names.length > 0)
+      await context.err.write(`These keep their stored values: ${names.join(', ')}\n`);
     return pairs.filter(([name]) => !stored.get(name)?.value);
   }
   if (names.length === 0) return pairs;
@@ -35,7 +38,11 @@ export async function reportReplaced(
 /** Returns the stored values that a revision has used. One that has been removed since comes back as a secret. */
 export async function formerVariables(
   context: CliContext,
-  { revision: number, names, ...owner }: Owner & { readonly revision: string; readonly names: readonly string[] },
+  {
+    revision: number,
+    names,
+    ...owner
+  }: Owner & { readonly revision: string; readonly names: readonly string[] },
 ): Promise<Record<string, Variable>> {
   if (!/^\d{1,9}$/.test(number)) throw usage('--from-revision takes the number of a revision');
   const { project } = owner;

@@ -36,12 +36,15 @@ export type Harm = {
 /** null: there is nothing to compare. A restore is meant to replace data, and a failed deployment has to return. */
 export function changeOf(view: View, deployment: PreparedDeployment): ComparedChange | null {
   const { project, options, run, restoredFrom, isReturn, restores, redeploy } = deployment;
-  if (run !== undefined || restoredFrom !== undefined || isReturn === true || options.noRecreate) return null;
+  if (run !== undefined || restoredFrom !== undefined || isReturn === true || options.noRecreate)
+    return null;
   const present = servicesOfProject(view, project.name).filter(
     (one) => one.run === undefined && one.desired !== 'removed',
   );
   if (present.every(({ spec }) => (spec.volumes ?? []).length === 0)) return null;
-  const selected = new Set(select(project, { services: options.services, withDependencies: !options.noDeps }).all);
+  const selected = new Set(
+    select(project, { services: options.services, withDependencies: !options.noDeps }).all,
+  );
   const history = revisionsOfProject(view, project.name).filter((one) => !hasFailed(one));
   const spared = (redeploy && history[0]?.deployment?.spared) ?? [];
   return {

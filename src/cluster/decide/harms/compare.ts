@@ -26,7 +26,10 @@ export function compareChange(view: View, deployment: PreparedDeployment): Compa
     return { deployment, diagnostics: [...ofData, ...lockouts(change, [])].map(asWarning) };
   const spared = [...new Set(ofData.flatMap(({ spare, path }) => (spare === undefined ? [] : path)))];
   return {
-    deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, { ...deployment, spared }),
+    deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, {
+      ...deployment,
+      spared,
+    }),
     diagnostics: [...ofData, ...lockouts(change, spared)].map(asVerdict),
   };
 }
@@ -68,5 +71,9 @@ function asWarning({ code, path, message }: Harm): Diagnostic {
 
 function asVerdict({ spare, ...harm }: Harm): Diagnostic {
   if (spare === undefined) return problem(harm);
-  return problem({ ...harm, severity: 'warning', message: `${harm.path} stays as it is, because ${harm.message}` });
+  return problem({
+    ...harm,
+    severity: 'warning',
+    message: `${harm.path} stays as it is, because ${harm.message}`,
+  });
 }

@@ -37,10 +37,14 @@ export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
   );
 }
 
-function placesLeftBy({ view, deployment, next }: ComparedChange, service: ServiceObject): WrittenPlace[] {
+function placesLeftBy(
+  { view, deployment, next }: ComparedChange,
+  service: ServiceObject,
+): WrittenPlace[] {
   const { project, disabledServices = [] } = deployment;
   const { name, refs } = service;
-  if (!next.has(name) && (Object.hasOwn(project.services, name) || disabledServices.includes(name))) return [];
+  if (!next.has(name) && (Object.hasOwn(project.services, name) || disabledServices.includes(name)))
+    return [];
   const kept = placesWrittenInFile(view, project, name);
   // Files that have come with the project are code.
   const isData = (place: WrittenPlace): boolean =>
@@ -49,12 +53,17 @@ function placesLeftBy({ view, deployment, next }: ComparedChange, service: Servi
   return placesWritten(view, service).filter((place) => !touches(kept, place) && isData(place));
 }
 
-function switchOf(change: ComparedChange, service: ServiceObject, from: WrittenPlace): DataSwitch | null {
+function switchOf(
+  change: ComparedChange,
+  service: ServiceObject,
+  from: WrittenPlace,
+): DataSwitch | null {
   const { view, deployment, history, isRollbackOf } = change;
   const having = (place: WrittenPlace) => (revision: RevisionObject) =>
     touches(placesIn(view, revision, service), place);
   const hasWorked =
-    history.some(having(from)) || tasksOfService(view, service.id).some((task) => isReady(task, service));
+    history.some(having(from)) ||
+    tasksOfService(view, service.id).some((task) => isReady(task, service));
   const to = successorOf(change, service, from);
   if (!hasWorked || (to === null && !isRemovedWith(change, service, from))) return null;
   const left = to === null ? undefined : history.find(having(to));
@@ -75,17 +84,24 @@ function switchOf(change: ComparedChange, service: ServiceObject, from: WrittenP
 }
 
 /** Finds the place that takes the role of `from`. For a database that was renamed, an added service has it. */
-function successorOf(change: ComparedChange, service: ServiceObject, from: WrittenPlace): DataSwitch['to'] {
+function successorOf(
+  change: ComparedChange,
+  service: ServiceObject,
+  from: WrittenPlace,
+): DataSwitch['to'] {
   const { view, deployment, present, next } = change;
   const database = databaseOf(factsOf(view, service));
   const isSameRole = ({ target }: WrittenPlace): boolean =>
-    isOverlapping(target, from.target) || (isDataDir(database, target) && isDataDir(database, from.target));
+    isOverlapping(target, from.target) ||
+    (isDataDir(database, target) && isDataDir(database, from.target));
   const isHeir = (name: string): boolean => {
     const spec = next.get(name);
     if (next.has(service.name) || spec === undefined) return name === service.name;
     const imageCommand = deployment.imageCommands?.[deployment.images?.[name]?.id ?? ''];
     const family = databaseOf({ projectName: service.projectName, spec, imageCommand })?.family;
-    return family !== undefined && family === database?.family && present.every((one) => one.name !== name);
+    return (
+      family !== undefined && family === database?.family && present.every((one) => one.name !== name)
+    );
   };
   const places = [...next.keys()]
     .filter(isHeir)
@@ -98,11 +114,17 @@ function successorOf(change: ComparedChange, service: ServiceObject, from: Writt
 }
 
 /** Whether the change removes the service, and leaves nobody who writes to this place. */
-function isRemovedWith({ view, deployment, next }: ComparedChange, { name }: ServiceObject, place: WrittenPlace): boolean {
+function isRemovedWith(
+  { view, deployment, next }: ComparedChange,
+  { name }: ServiceObject,
+  place: WrittenPlace,
+): boolean {
   const { project } = deployment;
   return (
     !next.has(name) &&
-    Object.keys(project.services).every((other) => !touches(placesWrittenInFile(view, project, other), place))
+    Object.keys(project.services).every(
+      (other) => !touches(placesWrittenInFile(view, project, other), place),
+    )
   );
 }
 

@@ -14,7 +14,8 @@ export function hiddenData(change: ComparedChange): Harm[] {
   const { view, deployment, isRollbackOf } = change;
   const { uses, askedMs = 0 } = deployment.harmFacts ?? {};
   if (uses === undefined || uses.size === 0) return [];
-  const described = (place: WrittenPlace): string => placeText(place) + useText(uses.get(place.source), askedMs);
+  const described = (place: WrittenPlace): string =>
+    placeText(place) + useText(uses.get(place.source), askedMs);
   return dataSwitchesOf(change)
     .filter((one) => hasNewerData(one, uses))
     .map(({ service, from, to, formerNumber }) => {
@@ -39,7 +40,10 @@ export function hiddenData(change: ComparedChange): Harm[] {
     });
 }
 
-function hasNewerData({ from, to, sinceMs, isRestored }: DataSwitch, uses: ReadonlyMap<string, DataUse>): boolean {
+function hasNewerData(
+  { from, to, sinceMs, isRestored }: DataSwitch,
+  uses: ReadonlyMap<string, DataUse>,
+): boolean {
   const writtenMs = uses.get(from.source)?.writtenMs ?? null;
   // Whoever has written to the former place last has prepared it for this return.
   const formerMs = uses.get(to?.source ?? '')?.writtenMs ?? 0;
@@ -53,13 +57,19 @@ function useText(use: DataUse | undefined, nowMs: number): string {
 }
 
 /** Gives a service its present version, with the volumes and networks that this needs. */
-function withPresentService(view: View, deployment: PreparedDeployment, service: ServiceObject): PreparedDeployment {
+function withPresentService(
+  view: View,
+  deployment: PreparedDeployment,
+  service: ServiceObject,
+): PreparedDeployment {
   const { project, options, versions, serviceHashes } = deployment;
   const { name, spec, specHash, refs, replicas, composeHash = '' } = service;
   const revision = revisionsOfProject(view, project.name).find(
     (one) => versionsOf(view, one)[name]?.specHash === specHash,
   );
-  const volumes = Object.entries(revision?.volumes ?? {}).filter(([key]) => Object.hasOwn(refs.volumes, key));
+  const volumes = Object.entries(revision?.volumes ?? {}).filter(([key]) =>
+    Object.hasOwn(refs.volumes, key),
+  );
   const spared: PreparedDeployment = {
     ...deployment,
     project: {
@@ -74,6 +84,9 @@ function withPresentService(view: View, deployment: PreparedDeployment, service:
   };
   // It can't run without the services that it depends on.
   return servicesOfProject(view, project.name)
-    .filter((one) => Object.hasOwn(spec.depends_on ?? {}, one.name) && !Object.hasOwn(project.services, one.name))
+    .filter(
+      (one) =>
+        Object.hasOwn(spec.depends_on ?? {}, one.name) && !Object.hasOwn(project.services, one.name),
+    )
     .reduce((all, one) => withPresentService(view, all, one), spared);
 }

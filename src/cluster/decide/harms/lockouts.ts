@@ -43,11 +43,20 @@ export function lockouts(change: ComparedChange, spared: readonly string[]): Har
   });
 }
 
-export function passwordChangesOf({ view, deployment, present, next }: ComparedChange): PasswordChange[] {
-  const stored = (ids: Readonly<Record<string, string>> = {}): Secrets => (key) =>
-    get(view, 'secret', ids[key] ?? '')?.dataBase64;
-  const coming = (name: string): Secrets => (key) =>
-    deployment.secretData[key] ?? stored(deployment.versions?.[name]?.refs.secrets)(key);
+export function passwordChangesOf({
+  view,
+  deployment,
+  present,
+  next,
+}: ComparedChange): PasswordChange[] {
+  const stored =
+    (ids: Readonly<Record<string, string>> = {}): Secrets =>
+    (key) =>
+      get(view, 'secret', ids[key] ?? '')?.dataBase64;
+  const coming =
+    (name: string): Secrets =>
+    (key) =>
+      deployment.secretData[key] ?? stored(deployment.versions?.[name]?.refs.secrets)(key);
   return present.flatMap((service) => {
     const { name } = service;
     const spec = next.get(name);
@@ -67,19 +76,36 @@ export function passwordChangesOf({ view, deployment, present, next }: ComparedC
         const known = running ? textsOf(running.spec, stored(running.refs.secrets)) : [];
         const news = textsOf(one, coming(other)).filter((text) => !known.includes(text));
         const forms = [after, encodeURIComponent(after.toWellFormed())];
-        return other !== name && news.some((text) => forms.some((form) => text.includes(form))) ? other : [];
+        return other !== name && news.some((text) => forms.some((form) => text.includes(form)))
+          ? other
+          : [];
       });
       if (clients.length === 0) return [];
-      return { key: `${name}/${user}`, service, task, family: database.family, user, before, after, clients };
+      return {
+        key: `${name}/${user}`,
+        service,
+        task,
+        family: database.family,
+        user,
+        before,
+        after,
+        clients,
+      };
     });
   });
 }
 
 /** Returns the first of these variables that is set, also through `NAME_FILE` and a secret. */
-function valueOf({ environment = {}, secrets = [] }: Service, names: readonly string[], read: Secrets): string | undefined {
+function valueOf(
+  { environment = {}, secrets = [] }: Service,
+  names: readonly string[],
+  read: Secrets,
+): string | undefined {
   const fromFile = (name: string): string | undefined => {
     const path = environment[`${name}_FILE`];
-    const secret = secrets.find(({ source, target = source }) => path === target || path === `/run/secrets/${target}`);
+    const secret = secrets.find(
+      ({ source, target = source }) => path === target || path === `/run/secrets/${target}`,
+    );
     return secret && decoded(read(secret.source ?? ''));
   };
   return names.map((name) => environment[name] || fromFile(name)).find(Boolean);
@@ -109,8 +135,9 @@ function keepsFiles({ view, deployment }: ComparedChange, service: ServiceObject
 
 function wayBack({ view, deployment, history }: ComparedChange, { before }: PasswordChange): string {
   for (const revision of history) {
-    const names = Object.entries(sourceOfRevision(view, revision)?.stored ?? {}).flatMap(([name, value]) =>
-      value === before && deployment.loadedFrom?.stored[name] !== before ? name : [],
+    const names = Object.entries(sourceOfRevision(view, revision)?.stored ?? {}).flatMap(
+      ([name, value]) =>
+        value === before && deployment.loadedFrom?.stored[name] !== before ? name : [],
     );
     if (names.length > 0)
       return (

@@ -33,18 +33,35 @@ function protectionsOf({ deployment, present, next, history }: ComparedChange): 
   const ofVolumes = [...new Set([...next.values()].flatMap(volumeKeysOf))].flatMap((name) => {
     const [before, after] = [history[0]?.volumes[name], deployment.project.volumes?.[name]];
     if (before === undefined || after === undefined || before.name !== after.name) return [];
-    return ([standbyKey, backupKey] as const).map(
-      (key): Protection => ({ section: 'volumes', name, key, before: before[key], after: after[key] }),
-    );
+    return ([standbyKey, backupKey] as const).map((key): Protection => ({
+      section: 'volumes',
+      name,
+      key,
+      before: before[key],
+      after: after[key],
+    }));
   });
   const ofServices = present.flatMap(({ name, spec }): Protection[] => {
     const after = next.get(name);
-    return after ? [{ section: 'services', name, key: standbyKey, before: spec[standbyKey], after: after[standbyKey] }] : [];
+    return after
+      ? [
+          {
+            section: 'services',
+            name,
+            key: standbyKey,
+            before: spec[standbyKey],
+            after: after[standbyKey],
+          },
+        ]
+      : [];
   });
   return [...ofVolumes, ...ofServices];
 }
 
-function withProtection(deployment: PreparedDeployment, { section, name, key, before }: Protection): PreparedDeployment {
+function withProtection(
+  deployment: PreparedDeployment,
+  { section, name, key, before }: Protection,
+): PreparedDeployment {
   const { project } = deployment;
   const entries = { ...project[section], [name]: { ...project[section]?.[name], [key]: before } };
   return { ...deployment, project: { ...project, [section]: entries } };

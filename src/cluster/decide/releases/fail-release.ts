@@ -17,6 +17,8 @@ import { keepsProgramSince } from './same-program.ts';
 type Failing = Pick<ReleaseFailure, 'error' | 'serviceName' | 'trial'> & {
   readonly idGenerator: IdGenerator;
   readonly nowMs: number;
+  /** Why all services stay on the new version. */
+  readonly reasonToStay?: string | undefined;
 };
 type Return = Pick<ReleaseFailure, 'returned' | 'held'> & { readonly changes: readonly Change[] };
 
@@ -35,7 +37,7 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
   const { changes, ...result }: Return =
     previous === undefined
       ? { changes: [], returned: [], held: {} }
-      : returnTo(view, { release: { ...release, previousScale }, previous }, failing.idGenerator);
+      : returnTo(view, { release: { ...release, previousScale }, previous }, failing);
   const failure: ReleaseFailure = {
     error: failing.error,
     ...(failing.serviceName === undefined ? {} : { serviceName: failing.serviceName }),
@@ -62,10 +64,16 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
 function returnTo(
   view: View,
   { release, previous }: { readonly release: Release; readonly previous: RevisionObject },
-  idGenerator: IdGenerator,
+  { idGenerator, reasonToStay }: Failing,
 ): Return {
   const versions = versionsOf(view, previous);
   const changed = changedSince(view, previous);
+  const staying = (reason: string): Return => ({
+    changes: [],
+    returned: [],
+    held: Object.fromEntries(changed.map((name) => [name, reason])),
+  });
+  if (reasonToStay !== undefined) return staying(reasonToStay);
   const held = heldServices(projectGraph(view, previous.projectName), previous, changed);
   // A service that has failed may have begun to return by itself.
   const all = [...new Set([...changed, ...release.services])].sort();
@@ -89,8 +97,7 @@ function returnTo(
   const decision = decideStack(view, deployment, idGenerator);
   if (!decision.isRefused) return { changes: decision.changes, returned, held };
   const refusal = decision.diagnostics.find((one) => one.severity === 'error')?.message ?? '';
-  const reason = `the previous revision can't be deployed any more: ${refusal}`;
-  return { changes: [], returned: [], held: Object.fromEntries(changed.map((name) => [name, reason])) };
+  return staying(`the previous revision can't be deployed any more: ${refusal}`);
 }
 
 /** Service → why it stays on the new version. */

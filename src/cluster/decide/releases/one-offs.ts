@@ -8,6 +8,9 @@ import { isDeclaredOneOff, isOneOff } from '../run-once.ts';
 import { blankTask } from '../slots.ts';
 import { endOf } from '../task-history.ts';
 import { knownVersions } from '../versions.ts';
+import type { Release } from '../../../model/revisions/release.ts';
+import { hasTriggers } from '../../../model/services/service-kinds.ts';
+import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 
 /* One-off services run to their end once for a deployment, as a migration does. */
 
@@ -19,6 +22,21 @@ export function isMigrating({ view, tasks }: ProjectGraph, service: ServiceObjec
     isAlive(task) &&
     task.status.restarts === 0;
   return isOneOff(view, service) && (tasks.get(service.name) ?? []).some(isRunning);
+}
+
+/** Finds the one-off that has last run to its end in a release. */
+export function lastMigrationOf(
+  view: View,
+  projectName: string,
+  { startedMs }: Pick<Release, 'startedMs'>,
+): { readonly name: string; readonly finishedMs: number } | undefined {
+  return servicesOfProject(view, projectName)
+    .filter((one) => one.run === undefined && !hasTriggers(one.spec))
+    .flatMap((one) => tasksOfService(view, one.id))
+    .flatMap(({ serviceName: name, isDone, status: { finishedMs } }) =>
+      isDone && finishedMs !== null && finishedMs > startedMs ? { name, finishedMs } : [],
+    )
+    .sort((a, b) => b.finishedMs - a.finishedMs)[0];
 }
 
 /** The one-offs among the versions of a revision. */

@@ -8,6 +8,7 @@ import { type GoalVerdict, judgeGoal } from '../goals.ts';
 import { isMigrating } from './one-offs.ts';
 import { reasonAgainstRollback, rollbackKeysText } from '../updates/opened-data.ts';
 import { causeAndDetails } from '../../../model/revisions/deployment-record.ts';
+import { rollBack } from '../../../model/problems/fix-actions.ts';
 
 /* What commands and the list of problems say about a release. */
 
@@ -54,13 +55,17 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
 }
 
 export function releaseAdvice(view: View, projectName: string, failure: ReleaseFailure): Fix {
-  const { returnedTo, held, serviceName } = failure;
+  const { returnedTo, held, serviceName, trial } = failure;
   const logs = `flotilla logs -p ${projectName}`;
   // The logs of replaced containers go back many versions.
   const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
   if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;
-  if (Object.keys(held).length === 0)
-    return advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`;
+  if (Object.keys(held).length === 0) {
+    const fix = advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`;
+    if (trial?.migration === undefined) return fix;
+    const forward = advice`go forward again: ${rollBack(projectName, trial.revision)}`;
+    return advice`${fix}; the work of ${trial.migration} stays, so if the former code fails on it, ${forward}`;
+  }
   const undo = undoAction(view, projectName, returnedTo);
   return advice`deploy a correction; or, if the previous version can read the data: ${undo}`;
 }

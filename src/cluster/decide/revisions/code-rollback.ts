@@ -33,6 +33,17 @@ export function rollbackTarget(view: View, projectName: string, number: number |
     number === null && last !== undefined
       ? formerCode(view, last)
       : chosenRevision(view, projectName, number);
+  const edited = number === null ? last?.deployment?.editedFiles : undefined;
+  if (edited !== undefined)
+    throw new AppError({
+      code: 'CLUSTER_REVISION_NOT_FOUND',
+      message: `the last change of ${projectName} was an edit of ${edited.join(', ')}, which a rollback can't undo`,
+      hint:
+        `put the former content back, and run: flotilla compose -p ${projectName} restart` +
+        (target === undefined
+          ? ''
+          : `; to undo the change before that: flotilla rollback -p ${projectName} ${target.number}`),
+    });
   if (target === undefined)
     throw new AppError({
       code: 'CLUSTER_REVISION_NOT_FOUND',

@@ -15,6 +15,7 @@ import { putRecord, recordOf, recordsOf, removeRecord } from '../../state/record
 import type { View } from '../../state/view.ts';
 import type { IdGenerator } from '../draft.ts';
 import type { Deployment } from '../../../model/deployment.ts';
+import { isDatabaseName } from '../../../model/generated-keys.ts';
 
 // Each content is one record, which all revisions of the application share. One more has the source itself, with the
 // keys of these records in place of the contents.
@@ -67,6 +68,20 @@ export function sourceOfRevision(view: View, revision: RevisionObject): Revision
   if (keys[0] === undefined || keys.some((key) => recordOf(view, records, key) === null)) return null;
   // NOTE: only `keepSource` writes it.
   return withContents(JSON.parse(read(keys[0])) as RevisionSource, read);
+}
+
+/** Lists the first few files in a shell's directory that have another content than in a revision. */
+export function filesEditedSince(
+  view: View,
+  revision: RevisionObject,
+  { loadedFrom }: Deployment,
+): string[] {
+  const before = sourceOfRevision(view, revision)?.inPlace ?? {};
+  return Object.entries(loadedFrom?.inPlace ?? {})
+    .flatMap(([path, digest]) =>
+      (before[path] ?? digest) === digest || isDatabaseName(path) ? [] : path,
+    )
+    .slice(0, 5);
 }
 
 /** The copies of the files that a revision has mounted where they are, as the files of a deployment. */

@@ -1,0 +1,58 @@
+import type { Client } from '../../api/client.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { problemAt, refusalOf } from '../../base/refusal.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
+import type { Project } from '../../model/project.ts';
+import { databaseNames, overridePath } from '../../model/revisions/override.ts';
+import { databasesIn } from '../../spec/print/edit-databases.ts';
+import type { LoadedProject } from '../load-project.ts';
+import { locatedError } from '../project-error.ts';
+import { projectOf } from '../revisions/change-override.ts';
+
+/**
+ * Refuses a service of the repository that has the name of an added database, and would change that database's program
+ * or number. What the running revision has merged stays allowed. Errors: ProjectError.
+ */
+export async function refuseMergedDatabases(
+  { source, deployment: { project }, files }: LoadedProject,
+  client: Client<unknown>,
+): Promise<void> {
+  for (const kind of databasesIn(source.override ?? '')) {
+    const { service } = databaseNames[kind];
+    const keys = changingKeys(project, service).filter(
+      (key) => files.locate(['services', service, ...key.split('.')])?.file !== overridePath,
+    );
+    if (keys.length === 0) continue;
+    const running = await projectOf(
+      { cwd: '/', env: {}, projectName: project.name, isOfRevision: true },
+      client,
+    ).catch((error: unknown) => (isAppError(error) ? null : Promise.reject(error)));
+    const added = keys.filter(
+      (key) => running === null || !changingKeys(running, service).includes(key),
+    );
+    if (added.length === 0) continue;
+    const error = new AppError({
+      code: 'CLUSTER_SETTINGS_UNFIT',
+      message:
+        `service ${service} has the name of the ${kind} database in the override file, ` +
+        `so that database would get its ${added.join(' and ')}`,
+      hint: `give the service in the compose file another name; to see the database: flotilla override show -p ${project.name}`,
+    });
+    throw locatedError(refusalOf([problemAt(`services.${service}.${added[0]}`, error)]), files);
+  }
+}
+
+/** Lists the keys with which a database would be another program, or more than one. */
+function changingKeys({ name: projectName, services }: Project, name: string): string[] {
+  const spec = services[name];
+  if (spec === undefined) return [];
+  const isOther = databaseOf({ projectName, spec })?.isServer !== true;
+  const changes = {
+    build: spec.build !== undefined,
+    entrypoint: isOther && spec.entrypoint != null,
+    command: isOther && spec.command != null,
+    scale: (spec.scale ?? 1) > 1,
+    'deploy.replicas': (spec.deploy?.replicas ?? 1) > 1,
+  };
+  return Object.entries(changes).flatMap(([key, isChanging]) => (isChanging ? key : []));
+}

@@ -1,0 +1,38 @@
+import type { Deployment } from '../../model/deployment.ts';
+import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
+import { withDatabasesOf } from '../../spec/print/edit-databases.ts';
+import { hostsIn } from '../../spec/print/edit-routes.ts';
+import { lastOf } from '../events.ts';
+import { fromRevision, overrideIn } from './from-revision.ts';
+import { loadGenerating } from './generated-variables.ts';
+import { asRevision } from './merge-override.ts';
+
+/** Reads what a restore needs from the compose files of a backup, and from the present override file. */
+export async function restoredSettings({
+  saved,
+  passwords,
+  override,
+}: RestoreJob): Promise<RestoredSettings> {
+  const savedOverride = (saved.loadedFrom && overrideIn(saved.loadedFrom)) ?? '';
+  return {
+    hosts: hostsIn(override),
+    override: withDatabasesOf(override, savedOverride),
+    ...(Object.keys(passwords).length > 0 && { reloaded: await withPasswords(saved, passwords) }),
+  };
+}
+
+async function withPasswords(
+  saved: Deployment,
+  passwords: RestoreJob['passwords'],
+): Promise<Omit<Deployment, 'options'>> {
+  const { stored, shadowed, isStack } = saved.loadedFrom ?? {};
+  const values = Object.entries({ ...shadowed, ...stored, ...passwords });
+  const source = fromRevision(asRevision(saved), {
+    cwd: '/',
+    env: {},
+    projectName: saved.project.name,
+    variables: Object.fromEntries(values.map(([name, value]) => [name, { value }])),
+  });
+  const options = { services: [], isStack, contents: { withDependencies: true } };
+  return (await lastOf(loadGenerating(source, options, { client: null }))).deployment;
+}

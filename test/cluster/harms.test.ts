@@ -1,0 +1,191 @@
+import { expect, test } from 'vitest';
+import { programVersion } from '../../src/base/version.ts';
+import { changeOf } from '../../src/cluster/decide/harms/change.ts';
+import { dataSwitchesOf } from '../../src/cluster/decide/harms/data-switches.ts';
+import { passwordChangesOf } from '../../src/cluster/decide/harms/lockouts.ts';
+import { revisionsOfProject, servicesOfProject } from '../../src/cluster/state/view.ts';
+import { hasBrokenFormerCode } from '../../src/cluster/trials/migrations.ts';
+import { databaseOf } from '../../src/model/data/database-server.ts';
+import { withDatabasesOf } from '../../src/spec/print/edit-databases.ts';
+import { fc } from '../property.ts';
+import { deployment, service, World } from './world.ts';
+
+const on = (source, fields = {}) =>
+  service({
+    image: 'postgres',
+    volumes: [{ type: 'volume', source, target: '/var/lib/postgresql/data' }],
+    ...fields,
+  });
+const web = (V) => service({ environment: { V } });
+const fileOf = (services, keys = {}) =>
+  deployment(services, {
+    project: {
+      volumes: { a: { name: 'shop_a', ...keys }, b: { name: 'shop_b' }, c: { name: 'shop_c' } },
+    },
+    options: { removeOrphans: true },
+  });
+const push = { commit: 'abc' };
+const settings = { redeploy: { keptImages: [] } };
+const rollback = { redeploy: { keptImages: [], restores: 1 }, restores: 1 };
+const late = 4e12;
+const written = (times, rejectedLogins = []) => ({
+  harmFacts: {
+    askedMs: late,
+    rejectedLogins,
+    uses: new Map(
+      Object.entries(times).map(([key, writtenMs]) => [`shop_${key}`, { sizeBytes: 9, writtenMs }]),
+    ),
+  },
+});
+
+function worldAfter(...files) {
+  const world = new World({ daemonVersion: programVersion });
+  for (const one of files) {
+    expect(world.up(one).isRefused).toBe(false);
+    world.settle();
+  }
+  return world;
+}
+const running = ({ view }) =>
+  servicesOfProject(view, 'shop')
+    .filter((one) => one.desired === 'running')
+    .map(({ name, spec }) => `${name}:${spec.volumes?.[0].source ?? spec.environment.V}`)
+    .sort()
+    .join(' ');
+
+const [first, second] = [fileOf({ db: on('a'), web: web('1') }), fileOf({ db: on('b'), web: web('2') })];
+test.for([
+  ['a rollback spares the database', rollback, { a: 1, b: late }, 'db:b web:1'],
+  ['a rollback spares it if the former volume is empty', rollback, { a: null, b: late }, 'db:b web:1'],
+  ['a push stops', push, { a: 1, b: late }, 'db:b web:2'],
+  ['up goes on', {}, { a: 1, b: late }, 'db:a web:1'],
+  ['a push leaves an empty volume', push, { a: 1, b: null }, 'db:a web:1'],
+  ['a push follows data that was copied back', push, { a: late, b: late - 1 }, 'db:a web:1'],
+  ['a push goes on if no node answers', push, {}, 'db:a web:1'],
+])('back to a former volume: %s', ([, way, times, expected]) => {
+  const world = worldAfter(first, second);
+  world.up({ ...first, ...way, ...written(times) });
+  expect(running(world)).toBe(expected);
+});
+
+test('a rollback keeps the only service with some data, also through a later change of settings', () => {
+  const facts = written({ b: late });
+  const world = worldAfter(fileOf({ web: web('1') }), second, {
+    ...fileOf({ web: web('1') }),
+    ...rollback,
+    ...facts,
+  });
+  world.up({ ...fileOf({ web: web('x') }), ...settings, ...facts });
+  expect(running(world)).toBe('db:b web:x');
+  world.up({ ...fileOf({ web: web('3') }), ...push, ...facts });
+  expect(running(world)).toBe('web:3');
+});
+
+test.for([
+  ['b', 'pg:b web:2'],
+  ['a', 'db:a web:1'],
+])('after a database was renamed and has volume %s, a rollback leaves %s', ([key, expected]) => {
+  const world = worldAfter(first, fileOf({ pg: on(key), web: web('2') }));
+  world.up({ ...first, ...rollback, ...written({ [key]: late }) });
+  expect(running(world)).toBe(expected);
+});
+
+test('a rollback keeps the standby copy and the recipe of a volume', () => {
+  const keys = { 'x-standby': { every: '1m' }, 'x-backup': 'postgres' };
+  const world = worldAfter(first, fileOf({ db: on('a'), web: web('2') }, keys), {
+    ...first,
+    ...rollback,
+  });
+  expect(running(world)).toBe('db:a web:1');
+  expect(revisionsOfProject(world.view, 'shop')[0].volumes.a).toMatchObject(keys);
+});
+
+const withPassword = (own, ofClient, key = 'a', image = 'postgres') =>
+  fileOf({
+    db: on(key, { image, environment: { POSTGRES_PASSWORD: own } }),
+    web: web(`pg://u:${ofClient}@db`),
+  });
+test.for([
+  ['its client gets it', withPassword('n w', 'n%20w'), true],
+  ['no client gets it', withPassword('new', 'old'), false],
+  ['the volume is new', withPassword('new', 'new', 'c'), false],
+])('a rejected password: %s', ([, next, isRefused]) => {
+  const world = worldAfter(withPassword('old', 'old'));
+  expect(world.up({ ...next, ...push, ...written({}, ['db/postgres']) }).isRefused).toBe(isRefused);
+});
+
+test('new code and a new volume raise no question for a node', () => {
+  const { view } = worldAfter(first, second);
+  for (const key of ['b', 'c']) {
+    const change = changeOf(view, { ...fileOf({ db: on(key), web: web('3') }), ...push });
+    expect([...dataSwitchesOf(change), ...passwordChangesOf(change)]).toEqual([]);
+  }
+});
+
+test('no series of pushes and rollbacks returns to a volume that was left', () => {
+  const step = fc.record({
+    key: fc.constantFrom('a', 'b', 'c'),
+    way: fc.constantFrom(push, rollback, settings),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 5 }), (steps) => {
+      const world = worldAfter(first);
+      const seen = ['a'];
+      for (const [index, { key, way }] of steps.entries()) {
+        world.up({
+          ...fileOf({ db: on(key), web: web(`v${index}`) }),
+          ...way,
+          ...written({ [seen.at(-1)]: late }),
+        });
+        world.settle();
+        if (running(world)[3] !== seen.at(-1)) seen.push(running(world)[3]);
+      }
+      expect(seen).toEqual([...new Set(seen)]);
+    }),
+    { numRuns: 30 },
+  );
+});
+
+const official = { entrypoint: ['docker-entrypoint.sh'], cmd: ['postgres'] };
+test.for([
+  [{ image: 'paradedb/paradedb' }, official, 'postgres'],
+  [{ image: 'shop-backup', command: ['-N', '9'] }, official, 'postgres'],
+  [{ image: 'shop-db', command: ['pg_dump', '-U', 'postgres'] }, official, null],
+  [{ image: 'mssql/server' }, { entrypoint: ['/launch.sh'], cmd: ['/opt/mssql/bin/sqlservr'] }, 'mssql'],
+  [{ image: 'graphile/postgraphile' }, { entrypoint: ['./cli.js'] }, null],
+  [{ image: 'goose', command: ['postgres', 'up'] }, { entrypoint: ['goose'] }, null],
+  [{ image: 'bitnami/postgresql' }, { cmd: ['/run.sh'] }, 'postgres'],
+])('%j with the image %j is a server of %s', ([fields, imageCommand, family]) => {
+  const found = databaseOf({ projectName: 'shop', spec: service(fields), imageCommand });
+  expect(found?.isServer ? found.family : null).toBe(family);
+});
+
+test.for([
+  ['++|--|++', true],
+  ['++|-|++', false],
+  ['++|-+-|++', false],
+  ['--|--|++', false],
+  ['++|--|--', false],
+])(
+  'the answers %s around a migration show that it has broken the former code: %s',
+  ([story, isBroken]) => {
+    const visits = story.split('|').flatMap((part, timeMs) =>
+      [...part].map((one) => ({
+        timeMs,
+        address: 'GET /',
+        outcome: one === '+' ? 'served' : 'failed',
+      })),
+    );
+    expect(hasBrokenFormerCode(visits, { migratedMs: 1, replacedMs: 2 })).toBe(isBroken);
+  },
+);
+
+test('a restore only gives an added database its former version and volume', () => {
+  const text = (version, volume, more = '') =>
+    `services:\n  db:\n    image: postgres:${version}\n${more}    volumes:\n      - ${volume}:/d\nvolumes:\n  ${volume}: {}\n`;
+  const limit = '    mem_limit: 1g # later\n';
+  expect(withDatabasesOf(text(17, 'a', limit), text(17, 'a'))).toBe(text(17, 'a', limit));
+  expect(withDatabasesOf(text(18, 'b', limit), text(17, 'a'))).toBe(
+    text(17, 'a', limit).replace('  a: {}', '  b: {}\n$&'),
+  );
+});
