@@ -3,6 +3,7 @@ import { AppError } from '../../../base/app-error.ts';
 import type { Variable, VariableSet } from '../../../model/revisions/variables.ts';
 import { usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
+import { forShell } from '../../application/hints.ts';
 
 export type Pairs = readonly (readonly [name: string, value: string])[];
 type Owner = { readonly project: string; readonly set?: VariableSet };
@@ -30,7 +31,10 @@ export async function reportReplaced(
   const kept = names.filter((name) => revision?.source?.stored[name] === stored.get(name)?.value);
   if (set === 'production' && kept.length > 0)
     await context.err.write(
-      `  to undo that: flotilla env set -p ${project} --from-revision ${revision?.number} ${kept.join(' ')}\n`,
+      forShell(
+        context,
+        `  to undo that: flotilla env set -p ${project} --from-revision ${revision?.number} ${kept.join(' ')}\n`,
+      ),
     );
   return pairs;
 }
