@@ -49,7 +49,7 @@ async function playOnce(story: TeamStory, turns: readonly Turn[]): Promise<Verdi
     const traits = JSON.stringify(story.cast[role].app.traits);
     return {
       log,
-      fault: [`law ${law} at ${name}: ${what}`, detail, traits, story.transcript.at(-1)].join('\n'),
+      fault: [`law ${law} at ${name}: ${what}`, detail, traits, story.transcript].join('\n'),
     };
   } finally {
     await story.servers.close();

@@ -24,8 +24,8 @@ type Typing = { readonly isHarmless?: boolean; readonly input?: string };
 export class TeamStory {
   readonly servers: Servers;
   readonly cast: Record<Role, User>;
-  /** The commands of the present step, with their output. */
-  transcript: string[] = [];
+  /** The last command, with its output. */
+  transcript = '';
   /** Whether a command of the present step was refused. */
   isRefused = false;
   /** What each user's last command has suggested. */
@@ -71,13 +71,17 @@ export class TeamStory {
 
   /** Law 5. Errors: BrokenLaw. */
   async typeExactly(user: User, args: readonly string[], typing: Typing = {}): Promise<Typed> {
+    const processes = async () => processesOf(await this.servers.running(user.app.host));
+    const before = typing.isHarmless === false ? await processes() : undefined;
     const typed = await this.servers.type(user.shell, args, typing.input);
-    this.transcript.push(`$ flotilla ${args.join(' ')}\n${typed.output}`.trim());
-    if (process.env['VERBOSE']) console.log(this.transcript.at(-1));
+    this.transcript = `$ flotilla ${args.join(' ')}\n${typed.output}`.trim();
+    if (process.env['VERBOSE']) console.log(this.transcript);
     this.hints.set(user, hintsIn(typed.output, args));
     this.isRefused ||= !typed.isOk;
-    if (typed.isOk || typing.isHarmless === false) return typed;
-    throw new BrokenLaw({ law: 5, what: 'a harmless command has failed', detail: args.join(' ') });
+    if (typed.isOk || before === (await processes())) return typed;
+    const what =
+      before === undefined ? 'a harmless command has failed' : 'a refusal has changed containers';
+    throw new BrokenLaw({ law: 5, what, detail: args.join(' ') });
   }
 
   /** Laws 1 to 4. Each application then gets another row. `meant`: null for none of them. Errors: BrokenLaw. */
@@ -113,10 +117,7 @@ export class TeamStory {
     model.rows = [...model.rows, row];
     model.password ??= seen.password;
     const last = this.#last.get(app);
-    const processes = running
-      .map((one) => one.process)
-      .sort()
-      .join();
+    const processes = processesOf(running);
     this.#last.set(app, { processes, password: seen.password });
     if (!isMeant && processes !== last.processes)
       return { law: 1, what: 'other containers', detail: running.map((one) => one.service).join() };
@@ -124,6 +125,13 @@ export class TeamStory {
       return { law: 4, what: 'another login', detail: `${seen.password} instead of ${last.password}` };
     return null;
   }
+}
+
+function processesOf(running: readonly Running[]): string {
+  return running
+    .map((one) => one.process)
+    .sort()
+    .join();
 }
 
 /** Two servers on the same files lose rows, though not in every short run. */
