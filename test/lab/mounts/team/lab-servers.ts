@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { createClient } from '../../../../src/api/client.ts';
+import { listContainers } from '../../../../src/api/containers.ts';
 import { httpTransport } from '../../../../src/wire/http-client.ts';
 import { type Ran, type RunOptions, runProcess } from '../../../run-process.ts';
 import { type Lab, openLab } from '../../lab.ts';
@@ -63,19 +64,14 @@ export class LabServers implements Servers {
     work(createClient(httpTransport({ socketPath: `${this.#runDir(host)}/flotilla.sock` })));
 
   running: Servers['running'] = async (host) => {
-    const machine = this.#machine(host);
-    const ids = (await machine.ok(['ps', '-q'])).match(/\w+/g);
-    const all = ids === null ? [] : JSON.parse(await machine.ok(['inspect', ...ids]));
+    const all = await this.call(host, (client) => client.call(listContainers, {}));
     const found: Running[] = [];
-    for (const { Id: id, Config, State } of all) {
-      const process = `${id} ${State.StartedAt}`;
+    for (const { id, startedMs, projectName: application, serviceName: service } of all) {
+      const process = `${id} ${startedMs}`;
       if (!this.#files.has(process)) {
         const { isOk, output } = await this.exec(host, id, ['sh', '-c', filesScript]);
         this.#files.set(process, isOk ? output.trim() : null);
       }
-      const [application, service] = ['project', 'service'].map(
-        (one) => Config.Labels[`com.docker.compose.${one}`],
-      );
       found.push({ id, application, service, process, files: this.#files.get(process) });
     }
     return found;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { createClient } from '../../../../src/api/client.ts';
+import { derived } from '../../../../src/base/derived.ts';
 import { run } from '../../../../src/cli/run.ts';
 import { isUp } from '../../../../src/model/container.ts';
 import { nativeRoutes } from '../../../../src/server/native-routes.ts';
@@ -23,6 +24,9 @@ import { Programs } from './programs.ts';
 import { terminal } from './terminal.ts';
 
 const waitMsMax = 600_000;
+const routesOf = derived((machine: Machine) =>
+  nativeRoutes(dispatchOn(machine), { via: 'socket', nodeId: machine.nodeId }),
+);
 
 /** The machines of a team in the simulator. A command runs in this process, with the variables of its shell. */
 export class SimulatedServers implements Servers {
@@ -145,11 +149,10 @@ function transportTo(
   machine: Machine,
   calls: { openCount: number; ended: AbortController },
 ): HttpTransport {
-  const { process, nodeId, binds } = machine;
-  const dispatch = dispatchOn(machine);
+  const { process, binds } = machine;
   const server = {
-    routes: nativeRoutes(dispatch, { via: 'socket', nodeId }),
-    log: dispatch.context.log,
+    routes: routesOf(machine),
+    log: dispatchOn(machine).context.log,
     connect: () => process.connect(process),
     onEnd: () => void (calls.openCount -= 1),
   };

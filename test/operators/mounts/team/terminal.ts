@@ -18,8 +18,9 @@ export function writeNow(fd: number, bytes: Uint8Array): Uint8Array {
   return new Uint8Array();
 }
 
+/** Its client outlives the story, so it must not hold on to a machine. */
 export function sshTransport({ host }: { readonly host: string }): HttpTransport {
-  return terminal.connect(host);
+  return (request) => terminal.connect(host)(request);
 }
 
 export function httpTransport(): HttpTransport {
