@@ -1,7 +1,8 @@
-import { isMap, isScalar, parseAllDocuments } from 'yaml';
+import { isMap, isScalar } from 'yaml';
 import { interpolate } from './interpolate/template.ts';
 import { readRequired, lookupOf, yamlOf } from './session.ts';
 import type { Session } from './session.ts';
+import { type ReadDocument, readYaml } from './source/read-yaml.ts';
 
 /** Converts to lower case and removes invalid characters, and `_` and `-` at the start. */
 export function normalizeName(name: string): string {
@@ -54,34 +55,32 @@ export function projectNameOf(session: Session): string {
   return phases.normalize ? normalizeName(name) : name;
 }
 
-/** The last non-empty `name:`, as written. */
 function nameInFiles(session: Session): string {
-  let name = '';
-  for (const file of session.input.files) {
-    const provided = readRequired(session, file);
-    if (provided.kind !== 'file') continue;
-    for (const { document } of yamlOf(file, provided).documents) {
-      if (!isMap(document.contents)) continue;
-      const pair = document.contents.items.find((one) => isScalar(one.key) && one.key.value === 'name');
-      const text = isScalar(pair?.value) && typeof pair.value.value === 'string' ? pair.value.value : '';
-      if (
-        text !== '' &&
-        !(
-          isScalar(pair?.value) &&
-          pair.value.type === 'PLAIN' &&
-          ['~', 'null', 'Null', 'NULL'].includes(text)
-        )
-      )
-        name = text;
-    }
-  }
-  return name;
+  return nameInDocuments(
+    session.input.files.flatMap((file) => {
+      const provided = readRequired(session, file);
+      return provided.kind === 'file' ? yamlOf(file, provided).documents : [];
+    }),
+  );
 }
 
-/** The last `name:` in the texts of compose files, as it is written. */
+/** The `name:` that the texts of compose files give, as it is written. */
 export function writtenName(texts: readonly string[]): string {
-  const names = texts
-    .flatMap((text) => parseAllDocuments(text))
-    .map((one): unknown => (isMap(one.contents) ? one.get('name') : undefined));
-  return names.filter((one) => typeof one === 'string').findLast((one) => one !== '') ?? '';
+  return nameInDocuments(texts.flatMap((text) => readYaml('', text).documents));
+}
+
+/** The last non-empty `name:`, as written. */
+function nameInDocuments(documents: readonly ReadDocument[]): string {
+  let name = '';
+  for (const { document } of documents) {
+    if (!isMap(document.contents)) continue;
+    const pair = document.contents.items.find((one) => isScalar(one.key) && one.key.value === 'name');
+    const text = isScalar(pair?.value) && typeof pair.value.value === 'string' ? pair.value.value : '';
+    const isNull =
+      isScalar(pair?.value) &&
+      pair.value.type === 'PLAIN' &&
+      ['~', 'null', 'Null', 'NULL'].includes(text);
+    if (text !== '' && !isNull) name = text;
+  }
+  return name;
 }
