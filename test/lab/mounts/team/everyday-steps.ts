@@ -41,7 +41,13 @@ export async function deploy(
   model.written = { ...model.written, ...change };
   story.write(user);
   const typing = { isHarmless: isHarmless ?? model.isDeployHarmless };
-  const { isOk } = await story.type(user, deployCommand(user), typing);
+  const { isOk, output } = await story.type(user, deployCommand(user), typing);
+  // `compose up` keeps Docker's meaning, so it only warns.
+  story.isLossAccepted =
+    isOk &&
+    isOnServer(user) &&
+    !model.isDeployHarmless &&
+    /^WARN CLUSTER_(?:LOCKED_OUT|DATA_HIDDEN)/m.test(output);
   if (isOk) model.deploy();
   return isOk;
 }

@@ -40,7 +40,7 @@ export async function shorten(
 async function playOnce(story: TeamStory, turns: readonly Turn[]): Promise<Verdict> {
   const log: string[] = [];
   try {
-    for (const turn of turns) await take(story, turn, log);
+    for (const turn of turns) if (!story.isLossAccepted) await take(story, turn, log);
     return { log, fault: null };
   } catch (error) {
     if (!(error instanceof BrokenLaw)) return { log, fault: String(error?.stack ?? error) };
@@ -70,6 +70,7 @@ async function take(story: TeamStory, turn: Turn, log: string[]): Promise<void> 
     if (name === 'deploy') return;
   }
   await step.take(story, user);
+  if (story.isLossAccepted) return void log.push(`${log.pop()} (warned)`);
   await story.judge(step.meansAnother === true ? null : user.app, step);
   if (story.isRefused) log.push(`${log.pop()} (refused)`);
 }

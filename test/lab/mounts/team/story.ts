@@ -28,6 +28,8 @@ export class TeamStory {
   transcript = '';
   /** Whether a command of the present step was refused. */
   isRefused = false;
+  /** A user has gone on past a warning about a loss. That ends the story. */
+  isLossAccepted = false;
   /** What each user's last command has suggested. */
   readonly hints: Map<User, string[][]> = new Map();
   /** The processes and the password of each application after the last step. */
