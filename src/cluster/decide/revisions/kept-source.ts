@@ -77,10 +77,10 @@ export function filesEditedSince(
   { loadedFrom }: Deployment,
 ): string[] {
   const before = sourceOfRevision(view, revision)?.inPlace ?? {};
+  const isData = (path: string): boolean =>
+    loadedFrom?.inWritable?.[path] !== undefined && isDatabaseName(path);
   return Object.entries(loadedFrom?.inPlace ?? {})
-    .flatMap(([path, digest]) =>
-      (before[path] ?? digest) === digest || isDatabaseName(path) ? [] : path,
-    )
+    .flatMap(([path, digest]) => ((before[path] ?? digest) === digest || isData(path) ? [] : path))
     .slice(0, 5);
 }
 
