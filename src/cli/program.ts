@@ -68,6 +68,7 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   context.commandNames = Object.keys(commands);
   context.typed ??= Object.fromEntries(Object.entries(options).filter(([key]) => key in variables));
   const [name, ...rest] = words;
+  context.words = rest;
   if (name === 'help' && ['--all', '-a'].includes(rest.join(' ')))
     return context.out.write(fullHelpPage(root, commands));
   if (name === 'help') return run([...rest, '--help'], context);
@@ -84,7 +85,6 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   }
   if (context.isCalledDocker !== true && (isForAnyManager(name) || name === 'node'))
     context.managers = { mayFallBack: isForAnyManager(name) };
-  context.words = rest;
   context.commandName = name === 'container' ? rest[0] : name;
   try {
     await (await command.load()).run(rest, context);

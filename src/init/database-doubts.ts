@@ -9,6 +9,7 @@ import {
   sourcesIn,
   variablesReadIn,
 } from './recipe.ts';
+import { isMainDatabase } from '../model/revisions/override.ts';
 
 const drivers = {
   postgres: /"(?:pg|pg-promise|postgres|postgresql)"|\b(?:psycopg|asyncpg)/i,
@@ -119,7 +120,7 @@ const ownDatabase = String.raw`^((create|drop) database|use|\\c|\\connect) `;
 /** Warns of a file with tables for an added database. It may also drop them, so it is only loaded by hand. */
 export function unloadedSchema(folder: Folder, options: RecipeOptions): string[] {
   const { dir = '.', suggest } = options;
-  const { kind } = wantedDatabases(options).find((one) => one.kind !== 'redis') ?? {};
+  const { kind } = wantedDatabases(options).find(isMainDatabase) ?? {};
   const file = pathsIn(folder).find(
     (one) => one.endsWith('.sql') && /\bcreate table\b/i.test(folder.text(one) ?? ''),
   );

@@ -5,7 +5,11 @@ import { fill, keyOf } from './template.ts';
 /** The compose files that add a database, and connect services to it. */
 export function databaseFiles({ kind, variable }: WantedDatabase, clients: readonly string[]): string[] {
   const names = databaseNames[kind];
-  const values = { variable: variable ?? names.variable, url: urls[kind], server: names.service };
+  const values = {
+    variable: variable ?? names.variable,
+    url: databaseNames[kind].url,
+    server: names.service,
+  };
   return [
     ...clients.map((one) => fill('client.yaml', { ...values, service: keyOf(one) })),
     fill(`${kind}.yaml`),
@@ -19,21 +23,10 @@ export function variableFiles(
   clients: readonly string[],
 ): string[] {
   return clients.map(
-    (one) => `services:\n  ${keyOf(one)}:\n    environment:\n      ${variable}: ${urls[kind]}\n`,
+    (one) =>
+      `services:\n  ${keyOf(one)}:\n    environment:\n      ${variable}: ${databaseNames[kind].url}\n`,
   );
 }
-
-const urls: Readonly<Record<DatabaseKind, string>> = {
-  postgres: 'postgresql://app:${DB_PASSWORD:?}@db:5432/app',
-  mariadb: 'mysql://app:${DB_PASSWORD:?}@db:3306/app',
-  redis: 'redis://default:${REDIS_PASSWORD:?}@redis:6379',
-};
-
-const prefixes: Readonly<Record<DatabaseKind, RegExp>> = {
-  postgres: /^(?:DB|DATABASE|POSTGRES(?:QL)?|PG)_?/,
-  mariadb: /^(?:DB|DATABASE|MYSQL|MARIADB)_?/,
-  redis: /^REDIS_?/,
-};
 
 /**
  * The values for variables that name the parts of a database's URL, such as DB_HOST. `read`: the variables of the
@@ -44,7 +37,7 @@ export function urlParts(
   { read, given }: { readonly read: readonly string[]; readonly given: readonly string[] },
 ): [name: string, value: string][] {
   const [, user, password, host, port, name] =
-    /\/\/(\w+):(.*)@(\w+):(\d+)\/?(\w+)?/.exec(urls[kind]) ?? [];
+    /\/\/(\w+):(.*)@(\w+):(\d+)\/?(\w+)?/.exec(databaseNames[kind].url) ?? [];
   const parts = [
     [/^(?:HOST|HOSTNAME|SERVER)$/, host],
     [/^PORT$/, port],
@@ -53,7 +46,7 @@ export function urlParts(
     [/^(?:NAME|DB|DATABASE)$/, name],
   ] as const;
   const valueOf = (variable: string): string | undefined =>
-    parts.find(([part]) => part.test(variable.split(prefixes[kind])[1] ?? ''))?.[1];
+    parts.find(([part]) => part.test(variable.split(databaseNames[kind].prefix)[1] ?? ''))?.[1];
   if (given.some((one) => valueOf(one) === host)) return [];
   // PostgreSQL's clients read these by themselves.
   return [...new Set(['PGHOST', 'PGUSER', 'PGDATABASE', 'PGPASSWORD', ...read])].flatMap((one) => {

@@ -11,6 +11,7 @@ import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './
 import { skippedSetup } from './skipped-setup.ts';
 import { buildStep, excludeFlags, volumeSteps } from './steps.ts';
 import { fill, installLine, listOf } from './template.ts';
+import { isMainDatabase } from '../model/revisions/override.ts';
 
 /** What differs between Django and other frameworks. */
 type Server = Pick<Recipe, 'migrate' | 'volumes' | 'generates' | 'notes' | 'warnings'> & {
@@ -133,7 +134,7 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
     : own.start === undefined;
   const enter = followsDjangoLayout && dir !== '' && startsThere ? `env -C ${dir} ` : '';
   const manage = enter === '' ? `python ${dir}manage.py` : `${enter}python manage.py`;
-  const hasSqlServer = wantedDatabases(options).some((one) => one.kind !== 'redis');
+  const hasSqlServer = wantedDatabases(options).some(isMainDatabase);
   const start =
     own.start ?? `${enter}${gunicorn(twoProcesses)} 'django.core.wsgi:get_wsgi_application()'`;
   const migrate = `${manage} migrate --noinput`;

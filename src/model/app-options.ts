@@ -1,6 +1,6 @@
 import { integerFrom, listOf, named, object, optional, type Shape, text } from '../base/shape.ts';
 import { type Collection, collection } from './record.ts';
-import { type DatabaseKind, databaseKinds } from './revisions/override.ts';
+import { type DatabaseKind, databaseKinds, isMainDatabase } from './revisions/override.ts';
 
 /** What a user says about how a project is built and run. In a change, "" and 0 remove a value. */
 export type AppOptions = {
@@ -185,7 +185,7 @@ export function appOptionsProblem(given: AppOptions): string | null {
       `--with takes ${databaseKinds.join(', ')}, or one of them with a variable, such as postgres:DB_URL, ` +
       `not ${JSON.stringify(unknown)}`
     );
-  if (wantedDatabases(options).filter((one) => one.kind !== 'redis').length > 1)
+  if (wantedDatabases(options).filter(isMainDatabase).length > 1)
     return 'postgres and mariadb would both set DATABASE_URL; choose one of them';
   return null;
 }

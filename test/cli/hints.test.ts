@@ -107,8 +107,9 @@ test('a rollback that loses its connection names its revision', async () => {
   );
 });
 
-test('an empty --context does not mean the linked server, but still works without a link', async () => {
+test('an empty --context removes nothing on the linked server, but other commands still work', async () => {
   expect((await type('flotilla --context  app rm --dry-run')).asked).toEqual([]);
+  expect((await type('flotilla --context  status')).asked).toEqual(['ssh://prod']);
   expect((await type('flotilla --context  status', { dir: 'other' })).asked).toEqual(['local']);
 });
 

@@ -218,7 +218,7 @@ async function maintain({ up, get, flotilla, nodes }: Internet): Promise<void> {
   await flotilla('ingress maintenance on staging --allow 192.0.2.7');
   await expectAll(page);
   assert.match(await get(staging, '--interface', '192.0.2.7'), /staging-2/);
-  assert.match(await up('staging', 3), /flotilla ingress maintenance off staging/);
+  assert.match(await up('staging', 3), /flotilla domain maintenance off staging/);
   await flotilla('compose -p staging stop');
   nodes[0]?.signalDaemon('SIGKILL');
   await eventually(

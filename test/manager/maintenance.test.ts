@@ -13,7 +13,7 @@ test('maintenance outlasts `down`, which says so, and ends with `down -v`', asyn
     const { warnings } = await manager.control.down({ ...all, services, removeVolumes });
     return {
       isOn: recordOf(store.view(), maintenances, 'shop') !== null,
-      isSaid: warnings.some((one) => one.message.endsWith('flotilla ingress maintenance off shop')),
+      isSaid: warnings.some((one) => one.message.endsWith('flotilla domain maintenance off shop')),
     };
   };
   expect(await down(true, ['db'])).toEqual({ isOn: true, isSaid: false });

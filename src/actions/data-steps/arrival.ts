@@ -82,7 +82,7 @@ async function spaceObstacle(places: readonly PlaceFacts[], measure: Measure): P
           message:
             `the disk of ${path} has ${humanSize(room.freeBytes)} free, ` +
             `and the data needs ${humanSize(neededBytes)}`,
-          hint: 'make room there: former files may be in that path, or in `flotilla volume ls --kept`',
+          hint: 'make room there: former files may be in that path, or in `flotilla volume kept`',
         };
     }
   return null;

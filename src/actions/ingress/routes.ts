@@ -82,7 +82,7 @@ export async function* announceRoutes(
       code: 'INGRESS_MAINTENANCE',
       message:
         `${projectName} shows its maintenance page. ` +
-        `To end that: flotilla ingress maintenance off ${projectName}`,
+        `To end that: flotilla domain maintenance off ${projectName}`,
     };
   if (asked.length > 1) yield* services.flatMap(confinedWarning);
   const owners = servicesOf(parts, null);

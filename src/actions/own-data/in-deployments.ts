@@ -95,7 +95,7 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: reado
     code: 'BASE_LIMIT',
     message: `${copies.length} kept volumes have former files of ${data.path}, and this deployment would add another`,
     hint:
-      `${advice}; or remove some that flotilla volume ls --kept lists; if the files don't ` +
+      `${advice}; or remove some that flotilla volume kept lists; if the files don't ` +
       `matter, give ${data.serviceName} \`${keepDataKey}: false\` in the override file`,
   });
 }
@@ -205,7 +205,7 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     if (!areSaved())
       yield warning(
         'a former container stays until its data is saved, which needs free space on its disk; ' +
-          'see flotilla volume ls --kept',
+          'see flotilla volume kept',
       );
     await recordSavedData(context);
   }

@@ -48,7 +48,7 @@ export async function describeStatus(
       hint:
         applicationScheduleOf(queries.view(), project) === undefined
           ? 'flotilla status lists all applications'
-          : 'flotilla volume ls --kept lists its removed volumes; ' +
+          : 'flotilla volume kept lists its removed volumes; ' +
             `for its last backup: flotilla compose -p ${project} restore`,
     });
   const ports = (proxies.find((one) => one.node.id === nodeId) ?? proxies[0])?.report;

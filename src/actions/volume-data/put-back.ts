@@ -26,13 +26,13 @@ export async function putBack(command: Command, kept: string): Promise<void> {
   const abandoned = await asAbandoned(context, kept);
   const { labels, nodeId } = abandoned ?? holds.volume(kept);
   if (!isOldCopy({ labels }) || nodeId === null)
-    throw backupFailure(`${kept} is not a kept volume`, 'flotilla volume ls --kept');
+    throw backupFailure(`${kept} is not a kept volume`, 'flotilla volume kept');
   requireReady(command, nodeId, `volume ${kept}`);
   const from = context.node(nodeId);
   const volumes = await from.call(listVolumes, {}, signal);
   const files = volumes.find((one) => one.name === kept);
   if (files === undefined)
-    throw backupFailure(`${from.hostname} has no files of ${kept}`, 'flotilla volume ls --kept');
+    throw backupFailure(`${from.hostname} has no files of ${kept}`, 'flotilla volume kept');
   if (files.isInUse && files.isKept !== true)
     throw backupFailure(`a container mounts ${kept}`, 'remove that container first');
   const target = await targetFor(command, { name: kept, labels, nodeId }, volumes);

@@ -18,7 +18,7 @@ const commandsByReach: readonly (readonly [Reach, string])[] = [
   ['names', 'exec, logs, restart'],
   [
     'machine',
-    'completion, context, daemon, doctor, import-docker, init, login, rootless, setup, store, system, version, ' +
+    'completion, context, daemon, doctor, import-docker, init, login, rootless, run, setup, store, system, version, ' +
       'builder prune, image prune, swarm access-token, swarm join, swarm leave, swarm set-address, swarm set-store',
   ],
 ];

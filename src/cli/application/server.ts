@@ -9,6 +9,7 @@ import {
   remoteOf,
 } from '../remote/contexts.ts';
 import { findLink } from './links.ts';
+import { note } from '../remote/announce.ts';
 
 /** The machine that a command goes to. */
 export type Server = {
@@ -35,14 +36,7 @@ export function serverOf({
 export function followLink(context: CliContext): void {
   const link = isMachineGiven(context.env) ? null : findLink(context);
   if (link?.server == null) return;
-  // An unset variable in a script must not mean the linked server.
-  const empty = (['context', 'host'] as const).find((one) => context.typed?.[one] === '');
-  if (empty !== undefined)
-    throw new AppError({
-      code: 'CLI_USAGE',
-      message: `--${empty} is empty, and this checkout is linked to ${link.server}`,
-      hint: 'name a server, or leave the option out',
-    });
+  checkEmptyOption(context, link.server);
   if (
     !isAddress(link.server) &&
     link.server !== defaultContext &&
@@ -58,6 +52,16 @@ export function followLink(context: CliContext): void {
   Object.assign(context.env, {
     [isAddress(link.server) ? 'DOCKER_HOST' : 'DOCKER_CONTEXT']: link.server,
   });
+}
+
+/** Warns that an unset variable in a script means the linked server. Errors: CLI_USAGE for a removal or a restore. */
+function checkEmptyOption(context: CliContext, server: string): void {
+  const empty = (['context', 'host'] as const).find((one) => context.typed?.[one] === '');
+  if (empty === undefined) return;
+  const message = `--${empty} is empty, and this checkout is linked to ${server}`;
+  if (['rm', 'remove', 'restore'].includes(context.words?.[0] ?? ''))
+    throw new AppError({ code: 'CLI_USAGE', message, hint: 'name a server, or leave the option out' });
+  note(context, `warning: ${message}, so the command goes there`);
 }
 
 /** Undoes `followLink`. */

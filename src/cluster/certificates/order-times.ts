@@ -23,7 +23,7 @@ type Limit = { readonly count: number; readonly withinMs: number };
  * can be one of them. Limits for a whole domain also count other users, so only the CA's Retry-After knows them.
  */
 const hostOrders: Limit = { count: 4, withinMs: hourMs };
-/** Retries leave one order for `flotilla ingress renew`. */
+/** Retries leave one order for `flotilla domain renew`. */
 const hostRetries: Limit = { ...hostOrders, count: hostOrders.count - 1 };
 const hostCertificates: Limit = { count: 5, withinMs: 7 * dayMs };
 const accountOrders: Limit = { count: 300, withinMs: 3 * hourMs };

@@ -24,7 +24,7 @@ import { oneOffsOf } from './releases/one-offs.ts';
 import { differenceOf } from './revisions/code-and-settings.ts';
 import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
-import { rollbackWarnings } from './revisions/rollback-warnings.ts';
+import { rollbackWarnings } from './harms/former-settings.ts';
 import { copiedFilesOf } from './revisions/kept-source.ts';
 import { filesAfterMove } from './revisions/rollback-files.ts';
 import { runningTrial } from './releases/running-trial.ts';
@@ -57,12 +57,7 @@ export function decideRollback(
     request,
     restores: revision.number,
   };
-  const decision = decideStack(view, deployment, idGenerator);
-  return {
-    ...decision,
-    diagnostics: [...decision.diagnostics, ...rollbackWarnings(view, revision)],
-    revision,
-  };
+  return { ...decideStack(view, deployment, idGenerator), revision };
 }
 
 /** What `decideRollback` would deploy; null if nothing changes. Errors: the same. */

@@ -5,7 +5,7 @@ import type { Project, Service } from '../project.ts';
 import type { TaskImage } from '../task-object.ts';
 import { type Database, databaseNamed, databases, isDataDir, programOf } from './databases.ts';
 
-export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd'>;
+export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd' | 'volumes'>;
 
 /** A service, with the command of its image if that is known. */
 export type ServiceFacts = {
@@ -64,6 +64,18 @@ export function serverFilesIn(
     source + (hasDir ? dir.slice(target.length) : ''),
     ...(line.match(fileOptions) ?? []),
   ].join(' ');
+}
+
+/**
+ * Finds the database that an image with an unknown command is built on, by the volume that it declares. That command
+ * may start the server, or a backup.
+ */
+export function databaseBelow({ spec, imageCommand }: ServiceFacts): Database | undefined {
+  // Any application may keep its files in /data.
+  const dirs = (imageCommand?.volumes ?? []).filter((one) => one !== '/data');
+  return ownCommandOf(spec) === ''
+    ? databases.find((one) => dirs.some((dir) => one.dirs.test(dir)))
+    : undefined;
 }
 
 /** The services whose database is on a tmpfs. A cache may be there, and `x-backup: false` accepts the loss. */

@@ -27,7 +27,7 @@ export const legoInstallHint = 'install lego on every manager: sudo apt-get inst
 
 /** A shell would expand a wildcard. */
 export function renewCommand(host: string): string {
-  return `flotilla ingress renew ${host.startsWith('*') ? `'${host}'` : host}`;
+  return `flotilla domain renew ${host.startsWith('*') ? `'${host}'` : host}`;
 }
 
 type OfHost = { readonly host: string; readonly status: CertificateStatus };

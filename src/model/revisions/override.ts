@@ -25,14 +25,43 @@ export const overrideCharsMax: number = 64 * 1024;
 export const databaseKinds = ['postgres', 'mariadb', 'redis'] as const;
 export type DatabaseKind = (typeof databaseKinds)[number];
 
-/** The names that the template of each database takes. */
+/** The names that the template of each database takes. `prefix` begins the variables for the parts of its URL. */
 export const databaseNames: Readonly<
-  Record<DatabaseKind, Record<'service' | 'volume' | 'variable', string>>
+  Record<
+    DatabaseKind,
+    Record<'title' | 'service' | 'volume' | 'variable' | 'url', string> & { prefix: RegExp }
+  >
 > = {
-  postgres: { service: 'db', volume: 'db-data', variable: 'DATABASE_URL' },
-  mariadb: { service: 'db', volume: 'db-data', variable: 'DATABASE_URL' },
-  redis: { service: 'redis', volume: 'redis-data', variable: 'REDIS_URL' },
+  postgres: {
+    title: 'PostgreSQL',
+    service: 'db',
+    volume: 'db-data',
+    variable: 'DATABASE_URL',
+    url: 'postgresql://app:${DB_PASSWORD:?}@db:5432/app',
+    prefix: /^(?:DB|DATABASE|POSTGRES(?:QL)?|PG)_?/,
+  },
+  mariadb: {
+    title: 'MariaDB',
+    service: 'db',
+    volume: 'db-data',
+    variable: 'DATABASE_URL',
+    url: 'mysql://app:${DB_PASSWORD:?}@db:3306/app',
+    prefix: /^(?:DB|DATABASE|MYSQL|MARIADB)_?/,
+  },
+  redis: {
+    title: 'Redis',
+    service: 'redis',
+    volume: 'redis-data',
+    variable: 'REDIS_URL',
+    url: 'redis://default:${REDIS_PASSWORD:?}@redis:6379',
+    prefix: /^REDIS_?/,
+  },
 };
+
+/** Whether it is the one database that an application finds in DATABASE_URL. */
+export function isMainDatabase({ kind }: { readonly kind: DatabaseKind }): boolean {
+  return databaseNames[kind].variable === 'DATABASE_URL';
+}
 
 export type OverrideEdit = ValueOf<typeof overrideEdit>;
 export const overrideEdit = variants('kind', {

@@ -41,8 +41,11 @@ test('after one server has become three, a rollback does without the first', asy
     Promise.all(others.map(async (one) => (await one.run(['image', 'inspect', id])).code));
   for (const id of ids.slice(1)) await expect.poll(() => lookUp(id), patiently).toContain(0);
   await expect
-    .poll(async () => (await first.ok(['node', 'ls'])).match(/Reachable/g)?.length, patiently)
-    .toBe(2);
+    .poll(
+      async () => (await first.ok(['store', 'status', '--format', 'json'])).match(/"voter"/g)?.length,
+      patiently,
+    )
+    .toBe(3);
   await first.powerOff();
   const run = (line: string) => others[0].run(line.split(' '), { timeoutMs: 120_000 });
   const served = () => run('exec -p shop web cat /version').then((one) => one.stdout || one.stderr);

@@ -165,7 +165,7 @@ describe('in a cluster', () => {
     expect(await first().run(['ingress', 'ls'])).toMatchObject({
       stdout: expect.stringMatching(/new\.test.* acme, failed\n.*shop\.test.* acme, expires in 89 days/),
       stderr: expect.stringMatching(
-        /new\.test: the (order has failed|name does not lead) .*flotilla ingress renew new\.test/,
+        /new\.test: the (order has failed|name does not lead) .*flotilla domain renew new\.test/,
       ),
     });
     expect(await visit(last, 'new.test', await internalRoot(first()))).toMatchObject({ page: 'hello' });

@@ -145,18 +145,33 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   expect([await inWeb('echo $V', 'blog'), await rows('blog')]).toEqual(['3', '1']);
 }, 240_000);
 
-test('a built database does not run twice on one directory', async () => {
-  const cwd = world.project({
-    'image/Dockerfile': 'FROM postgres:17\nLABEL own=1',
-    'compose.yaml': `services:
+test.each(['LABEL own=1', 'RUN echo exec docker-entrypoint.sh postgres >/start\nCMD ["sh", "/start"]'])(
+  'a built database does not run twice on one directory (%#)',
+  async (step) => {
+    const cwd = world.project({
+      'image/Dockerfile': `FROM postgres:17\n${step}`,
+      'compose.yaml': `services:
   ledger: {build: image, environment: {POSTGRES_PASSWORD: x}, volumes: ['./files:/var/lib/postgresql/data']}`,
-  });
-  await world.ok('compose -p a up -d'.split(' '), { cwd });
-  expect((await world.run('compose -p b up -d'.split(' '), { cwd })).stderr).toContain(
-    'second database server',
+    });
+    await world.ok('compose -p a up -d'.split(' '), { cwd });
+    expect((await world.run('compose -p b up -d'.split(' '), { cwd })).stderr).toContain(
+      'second database server',
+    );
+    expect(await ok('ps -q --filter name=b-ledger')).toBe('');
+    await ok('compose -p a down -t 0');
+  },
+  120_000,
+);
+
+test('`deploy` warns of a built database with a public port', async () => {
+  const files = {
+    Dockerfile: 'FROM postgres:17\nENV POSTGRES_PASSWORD=x',
+    'compose.yaml': "services: {ledger: {build: ., ports: ['18457:5432']}}",
+  };
+  expect(await laptopOf(world, 'b', files).ok('deploy -p b --grant')).toContain(
+    'the database ledger publishes port',
   );
-  expect(await ok('ps -q --filter name=b-ledger')).toBe('');
-}, 120_000);
+}, 60_000);
 
 test('files of an unknown kind outlast their container, and raise no alarm', async () => {
   const Dockerfile =

@@ -373,7 +373,7 @@ test('the routes show when certificates expire, and why an order has failed', as
   await page.goto('/routes');
   await see(page, 'internal, expires in 89 days');
   await see(page, 'acme, failed');
-  await see(page, 'flotilla ingress renew site.test');
+  await see(page, 'flotilla domain renew site.test');
   await look('routes-with-certificates');
   await press(page, 'Renew site.test');
   await page

@@ -130,7 +130,7 @@ describe('orders', () => {
     const one = dnsLeader();
     await one.route([wildcard, { host: 'a.shop.test' }]);
     await expect(renewNow('a.shop.test', one)).rejects.toMatchObject({
-      hint: "flotilla ingress renew '*.shop.test'",
+      hint: "flotilla domain renew '*.shop.test'",
     });
   });
 });

@@ -68,7 +68,7 @@ test('the back-off outlasts the leader, and a request skips it', async () => {
   await route({ host });
   expect(status(host)).toMatchObject({ state: 'failed', renewsMs: one.clock.nowMs() + 60_000 });
   expect(status(host)?.problem?.hint).toMatch(
-    /DNS records of shop.test.*flotilla ingress renew shop.test/,
+    /DNS records of shop.test.*flotilla domain renew shop.test/,
   );
   store.setLeader(false);
   store.setLeader(true);

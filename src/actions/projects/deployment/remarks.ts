@@ -8,6 +8,8 @@ import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
 import { leftOnNewVersion } from '../releases.ts';
 import type { Admitted, Applied } from './apply.ts';
+import { factsOf } from '../../../cluster/decide/locations/service-facts.ts';
+import { publicDatabase } from '../../../model/data/public-database.ts';
 
 type Events = Iterable<ChangeEvent> | AsyncIterable<ChangeEvent>;
 
@@ -22,6 +24,7 @@ export const deploymentRemarks: Remarks = {
     blockedTraffic,
     pausedContainers,
     failoverRisks,
+    publicDatabases,
     routes,
     routedPorts,
     firstVisits,
@@ -89,6 +92,17 @@ async function failoverRisks({ context, deployment: { project } }: Applied): Pro
     context.records,
     project.name,
   );
+}
+
+/** Warns of the published databases that only their images reveal. A run has named the others before its build. */
+function publicDatabases({ context: { queries }, deployment: { project, commit } }: Applied): Events {
+  return (commit === undefined ? [] : queries.services(project.name)).flatMap((one): ChangeEvent[] => {
+    const found = publicDatabase(one.name, factsOf(queries.view(), one));
+    if (found === null || one.desired === 'removed' || publicDatabase(one.name, one) !== null) return [];
+    return [
+      { kind: 'warning', code: 'CLUSTER_DATABASE_PUBLIC', message: `${found.cause}; ${found.fix}` },
+    ];
+  });
 }
 
 function routes({ context, caller, deployment }: Applied): Events {

@@ -9,6 +9,7 @@ import { changeOf, type Harm } from './change.ts';
 import { hiddenData } from './hidden-data.ts';
 import { lockouts } from './lockouts.ts';
 import { lostProtection } from './lost-protection.ts';
+import { formerSettings } from './former-settings.ts';
 
 export type Comparison = {
   /** Without the harms that a rollback can spare. */
@@ -20,10 +21,14 @@ export type Comparison = {
 /** Compares what runs with what would run, and decides what each harm means for this way of deploying. */
 export function compareChange(view: View, deployment: PreparedDeployment): Comparison {
   const change = changeOf(view, deployment);
-  if (change === null) return { deployment, diagnostics: [] };
+  const ofSettings = formerSettings(view, deployment);
+  if (change === null) return { deployment, diagnostics: ofSettings };
   const ofData = [...hiddenData(change), ...lostProtection(change)];
   if (onlyWarns(deployment))
-    return { deployment, diagnostics: [...ofData, ...lockouts(change, [])].map(asWarning) };
+    return {
+      deployment,
+      diagnostics: [...ofData, ...lockouts(change, [])].map(asWarning).concat(ofSettings),
+    };
   const spared = [...new Set(ofData.flatMap(({ spare, path }) => (spare === undefined ? [] : path)))];
   return {
     deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, {

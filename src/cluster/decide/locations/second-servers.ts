@@ -1,8 +1,13 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { refusalOf } from '../../../base/refusal.ts';
-import type { Database } from '../../../model/data/databases.ts';
+import { type Database, isDataDir } from '../../../model/data/databases.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
-import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
+import {
+  databaseBelow,
+  databaseOf,
+  serverFilesIn,
+  type ServiceFacts,
+} from '../../../model/data/database-server.ts';
 import { clusterGap } from '../../../model/node-version.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
@@ -10,11 +15,11 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { applyChanges } from '../../state/apply.ts';
 import { isAlive } from '../../state/node-use.ts';
-import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
+import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isAtRest, isLeaving } from '../facts.ts';
 import { possibleNodes } from '../schedule/schedule.ts';
 import { problem } from '../stack-objects.ts';
-import { placesWritten, placeText, type WrittenPlace } from './written-places.ts';
+import { placesWritten, placeText, touches, type WrittenPlace } from './written-places.ts';
 import { factsOf } from './service-facts.ts';
 import { commonWrites, mostContainers } from './several-writers.ts';
 
@@ -87,9 +92,10 @@ function changedDatabaseIds(
     if (object?.kind === 'service') return object;
     return object?.kind === 'task' ? (get(view, 'service', object.serviceId) ?? []) : [];
   });
-  const servers = [...new Set(services)].filter(
-    (one) => databaseOf(factsOf(view, one, imageCommands))?.isServer,
-  );
+  const servers = [...new Set(services)].filter((one) => {
+    const facts = factsOf(view, one, imageCommands);
+    return (databaseOf(facts) ?? databaseBelow(facts)) !== undefined;
+  });
   return [...new Set(servers.map((one) => one.id))];
 }
 
@@ -99,10 +105,28 @@ function changedDatabaseIds(
 function serversOf(view: View, service: ServiceObject, imageCommands?: ImageCommands): Server[] {
   const facts = factsOf(view, service, imageCommands);
   const database = databaseOf(facts);
-  if (database === undefined) return [];
+  if (database === undefined) return wrappedServersOf(view, service, facts);
   return placesWritten(view, service).flatMap((place) => {
     const files = serverFilesIn(facts, place);
     return files === null || files.includes('{{') ? [] : { service, place, files, database };
+  });
+}
+
+/** Takes an unknown command on a data directory for a server, but only as the rival of the very same command. */
+function wrappedServersOf(view: View, service: ServiceObject, facts: ServiceFacts): Server[] {
+  const database = databaseBelow(facts);
+  if (database === undefined) return [];
+  const { entrypoint, cmd } = facts.imageCommand ?? {};
+  // Beside another writer of its application, it may be a sidecar.
+  const ofOthers = servicesOfProject(view, service.projectName).flatMap((one) =>
+    one.id === service.id ? [] : placesWritten(view, one),
+  );
+  const dir = service.spec.environment?.[database.dirVariable?.name ?? ''];
+  return placesWritten(view, service).flatMap((place) => {
+    const files = JSON.stringify([place.source, dir, entrypoint, cmd]);
+    const isOwn =
+      isDataDir(database, place.target) && !touches(ofOthers, place) && !files.includes('{{');
+    return isOwn ? { service, place, files, database: { ...database, hasDirPerServer: true } } : [];
   });
 }
 

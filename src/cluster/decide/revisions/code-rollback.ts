@@ -8,7 +8,7 @@ import { hasFailed, presentRevision, versionsOf } from '../revisions.ts';
 import { chosenRevision, skippedOneOffs } from '../rollback.ts';
 import { differenceOf } from './code-and-settings.ts';
 import { resultOf } from './deployment-result.ts';
-import { badVersionWarnings } from './rollback-warnings.ts';
+import { badVersionWarnings } from '../harms/former-settings.ts';
 import { filesAfterMove } from './rollback-files.ts';
 
 // `flotilla rollback` deploys the code of a revision with the present settings. The loader merges the two:

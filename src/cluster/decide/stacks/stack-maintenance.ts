@@ -22,6 +22,6 @@ export function maintenanceAfterDown(
   if (removeVolumes) return { changes: [removeRecord(maintenances, projectName)], warnings: [] };
   const message =
     `${projectName} will show its maintenance page again when it is deployed. ` +
-    `To end that: flotilla ingress maintenance off ${projectName}`;
+    `To end that: flotilla domain maintenance off ${projectName}`;
   return { changes: [], warnings: [{ code: 'INGRESS_MAINTENANCE', message }] };
 }

@@ -80,7 +80,7 @@ export class PathPlace implements OpenPlace {
     if (tree.dirs.length > 0 || (kind !== 'dir' && kind !== 'file'))
       throw placeFailure(
         `the former files of ${path} are gone, or other disks are mounted there than when they were replaced`,
-        'flotilla volume ls --kept',
+        'flotilla volume kept',
       );
     await linkTree(kept, aside);
     return inodeOf(aside);

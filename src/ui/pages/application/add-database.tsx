@@ -1,17 +1,11 @@
 import { Database } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { type DatabaseKind, databaseKinds } from '../../../model/revisions/override.ts';
+import { databaseKinds, databaseNames } from '../../../model/revisions/override.ts';
 import { type Started, startChange } from '../../data/changes.ts';
 import { useCan } from '../../data/session.ts';
 import type { Application } from '../../data/status.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
 import { editOverride } from './add-domain.tsx';
-
-export const databaseTitles: Readonly<Record<DatabaseKind, string>> = {
-  postgres: 'PostgreSQL',
-  mariadb: 'MariaDB',
-  redis: 'Redis',
-};
 
 /** The database goes into the override file, which only admins can change. */
 export function AddDatabase({
@@ -24,7 +18,7 @@ export function AddDatabase({
   const add = (form: FormData): Started => {
     const database = databaseKinds.find((one) => one === fieldOf(form, 'database')) ?? 'postgres';
     const edit = { kind: 'add-database', database, service: fieldOf(form, 'service') } as const;
-    return startChange(`Add ${databaseTitles[database]}`, editOverride(name, edit));
+    return startChange(`Add ${databaseNames[database].title}`, editOverride(name, edit));
   };
   if (likely === undefined || !isAdmin) return null;
   return (
@@ -44,7 +38,7 @@ export function AddDatabase({
           <select name="database">
             {databaseKinds.map((one) => (
               <option key={one} value={one}>
-                {databaseTitles[one]}
+                {databaseNames[one].title}
               </option>
             ))}
           </select>

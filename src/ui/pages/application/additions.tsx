@@ -10,7 +10,6 @@ import { useCan } from '../../data/session.ts';
 import { RemoveButton } from '../../parts/dialog.tsx';
 import { Loaded, Section } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
-import { databaseTitles } from './add-database.tsx';
 import { editOverride } from './add-domain.tsx';
 import { useApplications } from '../../data/cluster.ts';
 import { databaseNamed } from '../../../model/data/databases.ts';
@@ -106,7 +105,7 @@ function Databases({ project, text, isAdmin }: Props): ReactNode {
           title: 'Database',
           cell: (kind) => (
             <>
-              {databaseTitles[kind]}
+              {databaseNames[kind].title}
               {!added.includes(kind) && <small>To remove it, edit the file that names it.</small>}
             </>
           ),
@@ -122,10 +121,10 @@ function Databases({ project, text, isAdmin }: Props): ReactNode {
           cell: (database) =>
             added.includes(database) && (
               <RemoveButton
-                what={databaseTitles[database]}
+                what={databaseNames[database].title}
                 onConfirm={() =>
                   void startChange(
-                    `Remove ${databaseTitles[database]}`,
+                    `Remove ${databaseNames[database].title}`,
                     editOverride(project, { kind: 'remove-database', database }),
                   )
                 }

@@ -5,12 +5,23 @@ import { overridePath } from '../../../model/revisions/override.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { hasFailed, isSameContent, presentRevision, versionsOf } from '../revisions.ts';
 import { problem } from '../stack-objects.ts';
-import { resultOf } from './deployment-result.ts';
-import { sourceOfRevision } from './kept-source.ts';
+import { resultOf } from '../revisions/deployment-result.ts';
+import { sourceOfRevision } from '../revisions/kept-source.ts';
 import { routesOf } from '../../../model/ingress/routes.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
 
 type Warning = { readonly message: string; readonly hint: string };
+
+/** Warns of the settings that a deployment takes back. Only `compose rollback` does that. */
+export function formerSettings(
+  view: View,
+  { project, restores, versions }: PreparedDeployment,
+): Diagnostic[] {
+  const revision =
+    versions && revisionsOfProject(view, project.name).find((one) => one.number === restores);
+  return revision === undefined ? [] : rollbackWarnings(view, revision);
+}
 
 /** What `compose rollback` to this revision brings back, although its user may not want that. */
 export function rollbackWarnings(view: View, revision: RevisionObject): Diagnostic[] {
