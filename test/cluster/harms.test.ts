@@ -114,6 +114,16 @@ test.for([
   expect(world.up({ ...next, ...push, ...written({}, ['db/postgres']) }).isRefused).toBe(isRefused);
 });
 
+test('a password that breaks its URL gets a warning, which does not show it', () => {
+  const { diagnostics } = worldAfter(withPassword('old', 'old')).up({
+    ...withPassword('x/y', 'x/y'),
+    ...push,
+  });
+  expect(diagnostics).toMatchObject([
+    { code: 'CLUSTER_LOCKED_OUT', message: expect.not.stringContaining('x/y') },
+  ]);
+});
+
 test('new code and a new volume raise no question for a node', () => {
   const { view } = worldAfter(first, second);
   for (const key of ['b', 'c']) {

@@ -62,14 +62,13 @@ async function measureBoth(
 
 async function isRejected(
   parts: Parts,
-  { task, family, user, before, after }: PasswordChange,
+  { task, family, user, nextUser, before, after }: PasswordChange,
   signal: AbortSignal,
 ): Promise<boolean> {
   // The official image of PostgreSQL trusts its loopback address.
   const login = {
     containerId: task.containerId,
     family,
-    user,
     host: task.attachments[0]?.ip ?? '127.0.0.1',
   };
   const [result] = await askNodes(parts, {
@@ -77,9 +76,12 @@ async function isRejected(
     msMax: answerMsMax,
     signal,
     ask: async (node, late) => {
-      const verdictOn = (password: string): Promise<string> =>
-        node.call(tryLoginOnNode, { body: { ...login, password } }, late);
-      return (await verdictOn(after)) === 'rejected' && (await verdictOn(before)) === 'accepted';
+      const verdictOn = (name: string, password: string): Promise<string> =>
+        node.call(tryLoginOnNode, { body: { ...login, user: name, password } }, late);
+      return (
+        (await verdictOn(nextUser, after)) === 'rejected' &&
+        (await verdictOn(user, before)) === 'accepted'
+      );
     },
   });
   return result?.kind === 'answer' && result.answer;

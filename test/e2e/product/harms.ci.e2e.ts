@@ -143,6 +143,22 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   expect(await blog.ok(hintIn(output, 'compose -p blog rollback'))).toContain('hides the data');
   await blog.ok('deploy');
   expect([await inWeb('echo $V', 'blog'), await rows('blog')]).toEqual(['3', '1']);
+  const edited = (variable: string) =>
+    blogOn('old', 4)['compose.yaml'].replace('{POSTGRES_', `{${variable}, POSTGRES_`);
+  blog.write({ 'compose.yaml': edited('POSTGRES_USER: other').replace('//postgres:', '//other:') });
+  expect(await blog.run('deploy')).toEqual({
+    code: 1,
+    output: expect.stringContaining('locks web out'),
+  });
+  blog.write({ 'compose.yaml': edited('PGDATA: /var/lib/postgresql/data/below') });
+  expect(await blog.ok('deploy')).toContain('to volume blog_old/below hides the data');
+  await fill(7, 'blog');
+  await blog.ok('rollback -p blog');
+  expect([await inWeb('echo $V', 'blog'), await rows('blog')]).toEqual(['3', '7']);
+  blog.write({
+    'compose.yaml': blogOn('old', 4)['compose.yaml'].replace('postgresql/data', 'postgresql'),
+  });
+  expect(await blog.ok('deploy')).toContain('to an anonymous volume');
 }, 240_000);
 
 test.each(['LABEL own=1', 'RUN echo exec docker-entrypoint.sh postgres >/start\nCMD ["sh", "/start"]'])(

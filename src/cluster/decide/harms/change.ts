@@ -29,6 +29,8 @@ export type Harm = {
   readonly message: string;
   /** How to go on if the change is stopped, or if the part is spared. */
   readonly hint: string;
+  /** The user may well mean it, so it only gets a warning. */
+  readonly isAllowed?: true;
   /** Returns the deployment without the harm. Absent if only stopping avoids it. */
   readonly spare?: ((deployment: PreparedDeployment) => PreparedDeployment) | undefined;
 };
@@ -41,7 +43,7 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
   const present = servicesOfProject(view, project.name).filter(
     (one) => one.run === undefined && one.desired !== 'removed',
   );
-  if (present.every(({ spec }) => (spec.volumes ?? []).length === 0)) return null;
+  if (present.length === 0) return null;
   const selected = new Set(
     select(project, { services: options.services, withDependencies: !options.noDeps }).all,
   );

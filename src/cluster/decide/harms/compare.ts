@@ -10,6 +10,7 @@ import { hiddenData } from './hidden-data.ts';
 import { lockouts } from './lockouts.ts';
 import { lostProtection } from './lost-protection.ts';
 import { formerSettings } from './former-settings.ts';
+import { movedDirectories } from './moved-directories.ts';
 
 export type Comparison = {
   /** Without the harms that a rollback can spare. */
@@ -23,7 +24,7 @@ export function compareChange(view: View, deployment: PreparedDeployment): Compa
   const change = changeOf(view, deployment);
   const ofSettings = formerSettings(view, deployment);
   if (change === null) return { deployment, diagnostics: ofSettings };
-  const ofData = [...hiddenData(change), ...lostProtection(change)];
+  const ofData = [...hiddenData(change), ...movedDirectories(change), ...lostProtection(change)];
   if (onlyWarns(deployment))
     return {
       deployment,
@@ -74,7 +75,8 @@ function asWarning({ code, path, message }: Harm): Diagnostic {
   return problem({ severity: 'warning', code, path, message });
 }
 
-function asVerdict({ spare, ...harm }: Harm): Diagnostic {
+function asVerdict({ spare, isAllowed, ...harm }: Harm): Diagnostic {
+  if (isAllowed === true) return problem({ ...harm, severity: 'warning' });
   if (spare === undefined) return problem(harm);
   return problem({
     ...harm,

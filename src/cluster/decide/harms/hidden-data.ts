@@ -57,7 +57,7 @@ function useText(use: DataUse | undefined, nowMs: number): string {
 }
 
 /** Gives a service its present version, with the volumes and networks that this needs. */
-function withPresentService(
+export function withPresentService(
   view: View,
   deployment: PreparedDeployment,
   service: ServiceObject,

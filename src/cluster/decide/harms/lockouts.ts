@@ -9,13 +9,14 @@ import { placesWritten, placesWrittenInFile } from '../locations/written-places.
 import { sourceOfRevision } from '../revisions/kept-source.ts';
 import type { ComparedChange, Harm } from './change.ts';
 
-/** A running database and one of its clients would get another password. */
+/** A running database and one of its clients would get another password or user. */
 export type PasswordChange = {
   readonly key: string;
   readonly service: ServiceObject;
   readonly task: TaskObject;
   readonly family: string;
   readonly user: string;
+  readonly nextUser: string;
   readonly before: string;
   readonly after: string;
   readonly clients: readonly string[];
@@ -27,20 +28,43 @@ type Secrets = (key: string) => string | undefined;
 /** Finds the password changes that a database has rejected. `spared`: the parts that stay as they are. */
 export function lockouts(change: ComparedChange, spared: readonly string[]): Harm[] {
   const rejected = change.deployment.harmFacts?.rejectedLogins ?? [];
-  if (rejected.length === 0) return [];
-  return passwordChangesOf(change).flatMap((one) => {
-    const { key, service, user, clients } = one;
+  return passwordChangesOf(change).flatMap((one): Harm | Harm[] => {
+    const { key, service, nextUser, clients } = one;
     const path = `services.${service.name}`;
-    if (!rejected.includes(key) || !(spared.includes(path) || keepsFiles(change, service))) return [];
+    if (!rejected.includes(key) || !(spared.includes(path) || keepsFiles(change, service)))
+      return brokenUrls(change, one);
     return {
       code: 'CLUSTER_LOCKED_OUT',
       path,
       message:
-        `the database ${service.name} rejects the new password of its user ${user}, which locks ` +
-        `${clients.join(' and ')} out: it only reads that password when it is created`,
-      hint: `first change the password in the database, or ${wayBack(change, one)}`,
+        `the database ${service.name} rejects the new password of the user ${nextUser}, which locks ` +
+        `${clients.join(' and ')} out: it only reads its user and its password when it is created`,
+      hint: `first make that change in the database, or ${wayBack(change, one)}`,
     };
   });
+}
+
+/** Finds a new password that stands in a URL with characters that end the password there. */
+function brokenUrls(
+  { next }: ComparedChange,
+  { service, before, after, clients }: PasswordChange,
+): Harm[] {
+  const isBroken = (url: string | null): boolean =>
+    url?.includes('://') === true && url.includes(`:${after}@`);
+  const names = clients.filter((name) =>
+    Object.values(next.get(name)?.environment ?? {}).some(isBroken),
+  );
+  if (before === after || !/[/?#]/.test(after) || names.length === 0) return [];
+  return [
+    {
+      code: 'CLUSTER_LOCKED_OUT',
+      path: `services.${service.name}`,
+      message: `the new password of ${service.name} contains /, ? or #, so most clients can't read the URL that ${names.join(' and ')} would get`,
+      hint: 'choose a password of letters and digits, in the database and in the variable',
+      // The database may already have this password, and some clients accept such a URL.
+      isAllowed: true,
+    },
+  ];
 }
 
 export function passwordChangesOf({
@@ -70,12 +94,13 @@ export function passwordChangesOf({
     return database.login.accounts.flatMap(({ users, passwords, defaultUser }) => {
       const [user = defaultUser, nextUser = defaultUser] = valuesOf(users);
       const [before, after] = valuesOf(passwords);
-      if (!task || !user || user !== nextUser || !before || !after || before === after) return [];
+      if (!task || !user || !nextUser || !before || !after) return [];
+      if (before === after && user === nextUser) return [];
       const clients = [...next].flatMap(([other, one]) => {
         const running = present.find((each) => each.name === other);
         const known = running ? textsOf(running.spec, stored(running.refs.secrets)) : [];
         const news = textsOf(one, coming(other)).filter((text) => !known.includes(text));
-        const forms = [after, encodeURIComponent(after.toWellFormed())];
+        const forms = before === after ? [nextUser] : [after, encodeURIComponent(after.toWellFormed())];
         return other !== name && news.some((text) => forms.some((form) => text.includes(form)))
           ? other
           : [];
@@ -87,6 +112,7 @@ export function passwordChangesOf({
         task,
         family: database.family,
         user,
+        nextUser,
         before,
         after,
         clients,

@@ -1,0 +1,88 @@
+import { isWithin } from '../../../base/absolute-path.ts';
+import { cleanPath } from '../../../base/clean-path.ts';
+import { databaseOf, type ServiceFacts } from '../../../model/data/database-server.ts';
+import { isDataDir } from '../../../model/data/databases.ts';
+import { tasksOfService } from '../../state/view.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import {
+  placesWritten,
+  placesWrittenInFile,
+  placeText,
+  type WrittenPlace,
+} from '../locations/written-places.ts';
+import { isReady } from '../updates/readiness.ts';
+import type { ComparedChange, Harm } from './change.ts';
+import { withPresentService } from './hidden-data.ts';
+
+/** Where a server keeps its files. `mount` is null for the anonymous volume of its image. */
+type DataDir = { readonly mount: string | null; readonly text: string };
+
+/**
+ * Finds the running databases that would get other files without a switch between two volumes: by another directory in
+ * their volume, or to or from an anonymous volume. Moving on gets a warning, and a rollback spares them.
+ */
+export function movedDirectories({
+  view,
+  deployment,
+  present,
+  next,
+  isRollbackOf,
+}: ComparedChange): Harm[] {
+  const { project, options, images, imageCommands, disabledServices = [], restores } = deployment;
+  return present.flatMap((service): Harm[] => {
+    const { name } = service;
+    const facts = factsOf(view, service);
+    const before = dataDirOf(facts, placesWritten(view, service));
+    if (before === null || !tasksOfService(view, service.id).some((task) => isReady(task, service)))
+      return [];
+    const harm = { code: 'CLUSTER_DATA_HIDDEN', path: `services.${name}` } as const;
+    const spec = next.get(name);
+    if (spec === undefined) {
+      const stays =
+        !options.removeOrphans || name in project.services || disabledServices.includes(name);
+      if (stays || before.mount !== null) return [];
+      const message = `the database ${name} is removed, and no other service gets its data in ${before.text}`;
+      return [{ ...harm, message, hint: 'to find that data: flotilla volume kept', isAllowed: true }];
+    }
+    const imageCommand =
+      spec.image === service.spec.image ? facts.imageCommand : imageCommands?.[images?.[name]?.id ?? ''];
+    const after = dataDirOf({ ...facts, spec, imageCommand }, placesWrittenInFile(view, project, name));
+    if (after === null || after.text === before.text) return [];
+    if (before.mount !== null && after.mount !== null && before.mount !== after.mount) return [];
+    const message = `moving the database ${name} to ${after.text} hides the data in ${before.text}`;
+    if (!isRollbackOf(harm.path))
+      return [
+        {
+          ...harm,
+          message,
+          hint: 'to use that data, deploy the former mounts and variables',
+          isAllowed: true,
+        },
+      ];
+    const hint =
+      restores === undefined
+        ? 'to go back anyway, deploy the former code'
+        : `to go back anyway, without that data: flotilla compose -p ${project.name} rollback ${restores}`;
+    return [{ ...harm, message, hint, spare: (one) => withPresentService(view, one, service) }];
+  });
+}
+
+/** null: it is no server with lasting data, or its image doesn't show the directory. */
+function dataDirOf(facts: ServiceFacts, places: readonly WrittenPlace[]): DataDir | null {
+  const database = databaseOf(facts);
+  const declared = facts.imageCommand?.volumes
+    ?.map(cleanPath)
+    .findLast((one) => isDataDir(database, one));
+  if (database?.isServer !== true || database.isCache === true || declared === undefined) return null;
+  const dir = cleanPath(facts.spec.environment?.[database.dirVariable?.name ?? ''] ?? declared);
+  const [nearest] = [...places, { source: null, target: declared }]
+    .filter((one) => isWithin(one.target, dir))
+    .sort((a, b) => b.target.length - a.target.length);
+  if (nearest === undefined) return null;
+  const { source, target } = nearest;
+  const text =
+    source === null
+      ? `an anonymous volume at ${dir}`
+      : placeText({ source: source + dir.slice(target.length) });
+  return { mount: source, text };
+}
