@@ -29,11 +29,16 @@ export async function withNameHint(
     isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND') || isAppError(error, 'DAEMON_IMAGE_NOT_FOUND');
   if (!isMissing || verb === undefined) return error;
   const services = await visibleServices(context);
+  const meant = context.application?.name;
+  const isOtherMeant = (project: string): boolean =>
+    meant !== project && services.some((one) => one.projectName === meant);
   for (const name of words) {
     const ofApplication = services.find((one) => one.projectName === name);
     const { projectName, serviceName } =
       ofApplication ?? services.find((one) => one.serviceName === name) ?? {};
     if (projectName === undefined) continue;
+    // A service of the same name in another application is not what this directory means.
+    if (ofApplication === undefined && isOtherMeant(projectName)) continue;
     const isWhole = ofApplication === undefined ? verb === 'history' : !needService.includes(verb);
     const what = ofApplication === undefined ? `a service of ${projectName}` : 'an application';
     const command = `flotilla compose -p ${projectName} ${verb}${isWhole ? '' : ` ${serviceName}`}`;

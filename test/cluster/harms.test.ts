@@ -124,6 +124,19 @@ test('a password that breaks its URL gets a warning, which does not show it', ()
   ]);
 });
 
+test.for([
+  [{ 'x-backup': 'mariadb' }, ['db/root']],
+  [{}, []],
+])("with %j, a new password for MariaDB's root is tried as %j", ([keys, tried]) => {
+  const file = (password) =>
+    fileOf(
+      { db: on('a', { image: 'mariadb', environment: { MARIADB_ROOT_PASSWORD: password } }) },
+      keys,
+    );
+  const change = changeOf(worldAfter(file('old')).view, file('new'));
+  expect(passwordChangesOf(change).map((one) => one.key)).toEqual(tried);
+});
+
 test('new code and a new volume raise no question for a node', () => {
   const { view } = worldAfter(first, second);
   for (const key of ['b', 'c']) {

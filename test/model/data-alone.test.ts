@@ -23,3 +23,13 @@ test.for([
   const part = { kind: 'volume', name: 'shop_data', dump: { service: 'db' } } as never;
   expect(partIn(shop(now), part, shop(before))?.name).toBe(name);
 });
+
+test.for([
+  ['postgres:17', 'shop_next'],
+  ['postgres:18', undefined],
+])('the files of a volume that %s has left go to %s', ([image, name]) => {
+  const [before, now] = [shop({ data: '/db' }), shop({ next: '/db' })];
+  before.services.db.image = 'postgres:17';
+  now.services.db.image = image;
+  expect(partIn(now, { kind: 'volume', name: 'shop_data' }, before)?.name).toBe(name);
+});

@@ -31,7 +31,8 @@ export function storeGenerated(
         message: `${project} has no variable ${missing.join(' and ')}, and ${data} may need the earlier value`,
         hint:
           'store the value that the data was created with, such as the one in your .env: ' +
-          `flotilla env set ${project} --secret ${missing.map((name) => `${name}=VALUE`).join(' ')}`,
+          `flotilla env set ${project} --secret ${missing.map((name) => `${name}=VALUE`).join(' ')}; ` +
+          'if a revision has used it, give `env set` the name with --from-revision NUMBER',
       });
     const generated = missing.map((name) => [
       name,

@@ -25,6 +25,7 @@ import { editedOverride } from './override-edits.ts';
 import { downProject } from '../../api/projects.ts';
 import { scopedName } from '../../model/services/names.ts';
 import type { OverrideJob, AdditionsJob } from '../../model/source-jobs.ts';
+import { databasesIn } from '../../spec/print/edit-databases.ts';
 
 /**
  * Edits the override file of an application, and deploys the running revision with it. The file is stored once the plan
@@ -71,6 +72,14 @@ export async function* changeOverrideFile(
     await store();
     yield* deploy(changed, options, client);
     undoing.length = 0;
+    for (const kind of edit.kind === 'replace' ? databasesIn(stored ?? '') : [])
+      if (!(await isDeployed(client, project, kind)))
+        yield {
+          kind: 'warning',
+          message:
+            `the new file lacks the ${kind} database, so it was removed; ` +
+            `to get it back with its data: flotilla database add -p ${project} ${kind}`,
+        };
     if (edit.kind === 'remove-database') yield* removeDatabase(client, project, edit.database);
   } catch (error) {
     for (const undo of undoing) await undo();
@@ -78,10 +87,19 @@ export async function* changeOverrideFile(
   }
 }
 
+async function isDeployed(
+  client: Client<unknown>,
+  project: string,
+  kind: DatabaseKind,
+): Promise<boolean> {
+  const services = await client.call(listServices, { project });
+  return services.some((one) => one.serviceName === databaseNames[kind].service);
+}
+
 /** Removes the service of a database if it has stayed with other orphans, and says that its data stays. */
 async function* removeDatabase(client: Client<unknown>, project: string, kind: DatabaseKind): Reporting {
   const { service, volume } = databaseNames[kind];
-  if ((await client.call(listServices, { project })).some((one) => one.serviceName === service))
+  if (await isDeployed(client, project, kind))
     for await (const event of client.events(downProject, { project, body: { services: [service] } }))
       yield { kind: 'progress', step: 'change', event };
   const message =

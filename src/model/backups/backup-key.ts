@@ -181,7 +181,7 @@ function unknownKeysOf(given: Readonly<Record<string, unknown>>): string[] {
   return Object.keys(given).filter((one) => ![...known, 'service', 'replicated'].includes(one));
 }
 
-function usersOf({ services }: Project, key: string): string[] {
+export function usersOf({ services }: Project, key: string): string[] {
   return Object.keys(services).filter((name) =>
     services[name]?.volumes?.some((one) => one.type === 'volume' && one.source === key),
   );

@@ -2,6 +2,8 @@ import { cleanPath } from '../../base/clean-path.ts';
 import { pathOf } from '../data/mount-kinds.ts';
 import type { Mount, Project, Service } from '../project.ts';
 import type { Part } from './manifest.ts';
+import { databaseOf } from '../data/database-server.ts';
+import { usersOf } from './backup-key.ts';
 
 /** The place of a saved part in another revision or application; null if that has none. */
 export function partIn(target: Project, part: Part, saved: Project): Part | null {
@@ -25,6 +27,18 @@ export function partIn(target: Project, part: Part, saved: Project): Part | null
     const successor = successorOf(saved.services[dump.service], target.services[dump.service], key);
     const renamed = target.volumes?.[successor ?? '']?.name;
     return renamed === undefined ? null : { ...part, name: renamed };
+  }
+  const [formerUser] = usersOf(saved, key);
+  if (dump === undefined && formerUser !== undefined && usersOf(target, key).length === 0) {
+    const [before, now] = [saved.services[formerUser], target.services[formerUser]];
+    const renamed = target.volumes?.[successorOf(before, now, key) ?? '']?.name;
+    // Another version of a database may not read these files.
+    const isOtherServer =
+      now !== undefined &&
+      now.image !== before?.image &&
+      databaseOf({ projectName: target.name, spec: now }) !== undefined;
+    if (renamed !== undefined)
+      return isOtherServer && renamed !== name ? null : { ...part, name: renamed };
   }
   const found = target.volumes?.[key]?.name;
   if (found !== undefined) return { ...part, name: found };

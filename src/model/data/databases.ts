@@ -3,6 +3,8 @@ export type DatabaseAccount = {
   readonly users: readonly string[];
   readonly passwords: readonly string[];
   readonly defaultUser?: string;
+  /** The recipe of its backups needs this password. */
+  readonly isOfRecipe?: true;
 };
 
 /** How to log in to a database that only reads its passwords when it is created. */
@@ -73,7 +75,12 @@ export const databases: readonly Database[] = [
     login: {
       accounts: [
         { users: ['MARIADB_USER', 'MYSQL_USER'], passwords: ['MARIADB_PASSWORD', 'MYSQL_PASSWORD'] },
-        { users: [], passwords: ['MARIADB_ROOT_PASSWORD', 'MYSQL_ROOT_PASSWORD'], defaultUser: 'root' },
+        {
+          users: [],
+          passwords: ['MARIADB_ROOT_PASSWORD', 'MYSQL_ROOT_PASSWORD'],
+          defaultUser: 'root',
+          isOfRecipe: true,
+        },
       ],
       command:
         'MYSQL_PWD=$LOGIN_PASSWORD "$(command -v mariadb || command -v mysql)" ' +

@@ -87,6 +87,12 @@ test('a restore keeps the new password and domain, and the next deployment keeps
   expect(await rows()).toBe('5');
 }, 240_000);
 
+test('an override file without the added database says how to get it back', async () => {
+  shop.write({ 'small.yaml': 'services: {web: {mem_limit: 1g}}' });
+  await shop.ok(hintIn(await shop.ok('override set -p shop small.yaml'), 'database add'));
+  expect(await rows()).toBe('5');
+}, 120_000);
+
 test('a service of the repository does not become the added database', async () => {
   shop.write({
     Dockerfile: 'FROM busybox',

@@ -1,13 +1,16 @@
 import { bytesFromBase64 } from '../../../base/base64.ts';
 import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import type { Service } from '../../../model/project.ts';
+import type { Project, Service } from '../../../model/project.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { get, tasksOfService } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
 import type { ComparedChange, Harm } from './change.ts';
+import { dumpOf } from '../../../model/backups/backup-key.ts';
+import { recipeOf } from '../../../model/backups/recipes/recipes.ts';
+import { volumeKeysOf } from '../stack-refs.ts';
 
 /** A running database and one of its clients would get another password or user. */
 export type PasswordChange = {
@@ -91,7 +94,7 @@ export function passwordChangesOf({
       valueOf(service.spec, names, stored(service.refs.secrets)),
       valueOf(spec, names, coming(name)),
     ];
-    return database.login.accounts.flatMap(({ users, passwords, defaultUser }) => {
+    return database.login.accounts.flatMap(({ users, passwords, defaultUser, isOfRecipe }) => {
       const [user = defaultUser, nextUser = defaultUser] = valuesOf(users);
       const [before, after] = valuesOf(passwords);
       if (!task || !user || !nextUser || !before || !after) return [];
@@ -105,6 +108,7 @@ export function passwordChangesOf({
           ? other
           : [];
       });
+      if (isOfRecipe === true && hasRecipe(deployment.project, spec)) clients.push('its backups');
       if (clients.length === 0) return [];
       return {
         key: `${name}/${user}`,
@@ -119,6 +123,12 @@ export function passwordChangesOf({
       };
     });
   });
+}
+
+function hasRecipe(project: Project, spec: Service): boolean {
+  return volumeKeysOf(spec)
+    .flatMap((key) => dumpOf(project, key) ?? [])
+    .some((dump) => recipeOf(dump) !== null);
 }
 
 /** Returns the first of these variables that is set, also through `NAME_FILE` and a secret. */
