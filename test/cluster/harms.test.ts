@@ -75,7 +75,7 @@ test('a rollback keeps the only service with some data, also through a later cha
     ...rollback,
     ...facts,
   });
-  world.up({ ...fileOf({ web: web('x') }), ...settings, ...facts });
+  world.up({ ...fileOf({ web: web('x') }), ...settings });
   expect(running(world)).toBe('db:b web:x');
   world.up({ ...fileOf({ web: web('3') }), ...push, ...facts });
   expect(running(world)).toBe('web:3');
@@ -137,6 +137,13 @@ test.for([
   expect(passwordChangesOf(change).map((one) => one.key)).toEqual(tried);
 });
 
+test('replicas of a database that were only created do not start', () => {
+  const file = fileOf({ db: on('a', { scale: 2 }) });
+  expect(worldAfter({ ...file, options: { ...file.options, noStart: true } }).up(file).isRefused).toBe(
+    true,
+  );
+});
+
 test('new code and a new volume raise no question for a node', () => {
   const { view } = worldAfter(first, second);
   for (const key of ['b', 'c']) {
@@ -158,7 +165,7 @@ test('no series of pushes and rollbacks returns to a volume that was left', () =
         world.up({
           ...fileOf({ db: on(key), web: web(`v${index}`) }),
           ...way,
-          ...written({ [seen.at(-1)]: late }),
+          ...written({ a: 1, b: 1, c: 1, [seen.at(-1)]: late }),
         });
         world.settle();
         if (running(world)[3] !== seen.at(-1)) seen.push(running(world)[3]);
@@ -205,8 +212,8 @@ test.for([
 
 test('a restore only gives an added database its former version and volume', () => {
   const text = (version, volume, more = '') =>
-    `services:\n  db:\n    image: postgres:${version}\n${more}    volumes:\n      - ${volume}:/d\nvolumes:\n  ${volume}: {}\n`;
-  const limit = '    mem_limit: 1g # later\n';
+    `services:\n  db:\n    image: postgres:${version}\n    volumes:\n      - ${volume}:/pgdata\n${more}volumes:\n  ${volume}: {}\n`;
+  const limit = '      - /srv/wal:/wal\n    mem_limit: 1g # later\n';
   expect(withDatabasesOf(text(17, 'a', limit), text(17, 'a'))).toBe(text(17, 'a', limit));
   expect(withDatabasesOf(text(18, 'b', limit), text(17, 'a'))).toBe(
     text(17, 'a', limit).replace('  a: {}', '  b: {}\n$&'),

@@ -15,6 +15,7 @@ import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import { runJobAs } from '../projects/sources.ts';
 import { chosenVariables, settingsOf } from './passwords.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
 
 /** `overrideChange`: gives the added databases the version and the volume of the backup. */
 export type FittedBackup = {
@@ -79,12 +80,22 @@ function laterPasswords({ context }: Command, { deployment, parts }: Manifest): 
       .flatMap((one) => one.passwords)
       .flatMap((name) => [settings[name], settings[`${name}_FILE`]]);
   });
+  // A database that comes back as files keeps its former password.
+  const { name: projectName, services } = deployment.project;
+  const ofFiles = Object.entries(services).flatMap(([name, spec]) => {
+    const { isServer = false, login } = databaseOf({ projectName, spec }) ?? {};
+    const isDumped = parts.some((one) => one.dump?.service === name);
+    return isServer && login !== undefined && !isDumped
+      ? Object.values(settingsOf(deployment, name))
+      : [];
+  });
   const present = chosenVariables(context.queries, deployment.project.name);
   return Object.fromEntries(
     Object.entries(deployment.loadedFrom?.stored ?? {}).flatMap(([name, value]) => {
       const later = present[name]?.value || value;
+      const forms = [value, Buffer.from(value).toString('base64')];
       const isPassword =
-        former.includes(value) || former.includes(Buffer.from(value).toString('base64'));
+        forms.some((one) => former.includes(one)) && !forms.some((one) => ofFiles.includes(one));
       return isPassword && later !== value ? [[name, later]] : [];
     }),
   );

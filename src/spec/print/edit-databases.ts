@@ -1,6 +1,6 @@
 import { type Document, isCollection, isMap, isNode, isScalar, isSeq } from 'yaml';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../../model/revisions/override.ts';
-import { databaseNamed } from '../../model/data/databases.ts';
+import { databaseNamed, isDataDir } from '../../model/data/databases.ts';
 import { editableDocument } from './editable-document.ts';
 import { isEqual, isRecord } from '../../base/record.ts';
 
@@ -37,52 +37,59 @@ export function withoutDatabase(text: string, kind: DatabaseKind): string | null
   return isEmpty ? '' : document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-/** Gives each database that both texts have the image, the mounts and the data directory that it has in `former`. */
+/** Gives each database that both texts have the image and the data directory that it has in `former`. */
 export function withDatabasesOf(text: string, former: string): string {
   const [document, model] = [editableDocument(text), editableDocument(former)];
-  const valueAt = (one: Document, path: readonly string[]): unknown => {
-    const found = one.getIn(path);
-    return isNode(found) ? found.toJS(one) : found;
-  };
-  const paths = databasesIn(text)
+  const edits = databasesIn(text)
     .filter((kind) => databasesIn(former).includes(kind))
-    .flatMap((kind) => {
-      const service = ['services', databaseNames[kind].service];
-      const dirVariable = databaseNamed(kind)?.dirVariable?.name;
-      const [present = [], saved = []] = [document, model].map((one) =>
-        volumeKeysIn(valueAt(one, [...service, 'volumes'])),
-      );
-      // A declaration that both have keeps its present protection.
-      const declarations = saved.filter(
-        (key) => !present.includes(key) && !document.hasIn(['volumes', key]),
-      );
-      return [
-        [...service, 'image'],
-        [...service, 'volumes'],
-        ...(dirVariable === undefined ? [] : [[...service, 'environment', dirVariable]]),
-        ...declarations.map((key) => ['volumes', key]),
-        ...saved.filter((key) => present.includes(key)).map((key) => ['volumes', key, 'name']),
-      ];
-    })
-    .filter(
-      (path) =>
-        document.hasIn(path) !== model.hasIn(path) ||
-        !isEqual(valueAt(document, path), valueAt(model, path)),
-    );
-  for (const path of paths) {
-    if (!isCollection(document.getIn(path.slice(0, -1))))
-      document.setIn(path.slice(0, -1), document.createNode({}));
-    if (model.hasIn(path)) document.setIn(path, document.createNode(valueAt(model, path) ?? null));
-    else document.deleteIn(path);
+    .flatMap((kind) => editsFor(kind, document, model))
+    .filter(({ path, value }) => !isEqual(valueAt(document, path), value));
+  for (const { path, value } of edits) {
+    const parent = path.slice(0, -1);
+    if (!isCollection(document.getIn(parent))) document.setIn(parent, document.createNode({}));
+    if (value === undefined) document.deleteIn(path);
+    else document.setIn(path, document.createNode(value));
   }
-  return paths.length === 0 ? text : document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  return edits.length === 0 ? text : document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-/** In: the value of a service's `volumes`, in either syntax. */
-function volumeKeysIn(mounts: unknown): string[] {
-  return [mounts ?? []]
-    .flat()
-    .map((one) => String(isRecord(one) ? one['source'] : one).replace(/:.*/, ''));
+/** undefined removes the key. */
+type Edit = { readonly path: readonly string[]; readonly value: unknown };
+
+function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit[] {
+  const [service, database] = [['services', databaseNames[kind].service], databaseNamed(kind)];
+  const copy = (...path: string[]): Edit => ({ path, value: valueAt(model, path) });
+  const mountsIn = (one: Document): unknown[] => [valueAt(one, [...service, 'volumes']) ?? []].flat();
+  const isOfData = (mount: unknown): boolean => isDataDir(database, endsOf(mount)[1] ?? '');
+  const saved = mountsIn(model).find(isOfData);
+  if (saved === undefined || !mountsIn(document).some(isOfData)) return [];
+  const [key = ''] = endsOf(saved);
+  const dirVariable = isMap(document.getIn([...service, 'environment']))
+    ? database?.dirVariable
+    : undefined;
+  const isNewVolume = model.hasIn(['volumes', key]) && !document.hasIn(['volumes', key]);
+  return [
+    copy(...service, 'image'),
+    {
+      path: [...service, 'volumes'],
+      value: mountsIn(document).map((one) => (isOfData(one) ? saved : one)),
+    },
+    ...(dirVariable === undefined ? [] : [copy(...service, 'environment', dirVariable.name)]),
+    // A declaration that both have keeps its present protection.
+    isNewVolume
+      ? { path: ['volumes', key], value: valueAt(model, ['volumes', key]) ?? {} }
+      : copy('volumes', key, 'name'),
+  ];
+}
+
+function valueAt(document: Document, path: readonly string[]): unknown {
+  const found = document.getIn(path);
+  return isNode(found) ? found.toJS(document) : found;
+}
+
+/** Returns the source and the target of a mount in either syntax. */
+function endsOf(mount: unknown): string[] {
+  return isRecord(mount) ? [mount['source'], mount['target']].map(String) : String(mount).split(':');
 }
 
 function prune(document: Document, path: readonly unknown[]): void {

@@ -19,6 +19,8 @@ export type ComparedChange = {
    * later change of settings does it for the parts that the rollback has spared, because it loads the same files.
    */
   readonly isRollbackOf: (path: string) => boolean;
+  /** The parts that the running revision has spared. They stay, whatever the nodes answer now. */
+  readonly spared: readonly string[];
 };
 
 /** Something that a change would take away. */
@@ -55,6 +57,7 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
     present,
     next: new Map(Object.entries(project.services).filter(([name]) => selected.has(name))),
     history,
+    spared,
     isRollbackOf: (path) => restores !== undefined || spared.includes(path),
   };
 }

@@ -59,12 +59,13 @@ function switchOf(
   from: WrittenPlace,
 ): DataSwitch | null {
   const { view, deployment, history, isRollbackOf } = change;
+  const to = successorOf(change, service, from);
+  if (to === null && !isRollbackOf(`services.${service.name}`)) return null;
   const having = (place: WrittenPlace) => (revision: RevisionObject) =>
     touches(placesIn(view, revision, service), place);
   const hasWorked =
     history.some(having(from)) ||
     tasksOfService(view, service.id).some((task) => isReady(task, service));
-  const to = successorOf(change, service, from);
   if (!hasWorked || (to === null && !isRemovedWith(change, service, from))) return null;
   const left = to === null ? undefined : history.find(having(to));
   if (left === undefined && !isRollbackOf(`services.${service.name}`)) return null;

@@ -11,13 +11,18 @@ import { type DataSwitch, dataSwitchesOf } from './data-switches.ts';
 
 /** Finds the services that would leave newer data behind. */
 export function hiddenData(change: ComparedChange): Harm[] {
-  const { view, deployment, isRollbackOf } = change;
-  const { uses, askedMs = 0 } = deployment.harmFacts ?? {};
-  if (uses === undefined || uses.size === 0) return [];
+  const { view, deployment, isRollbackOf, spared } = change;
+  const { uses = new Map<string, DataUse>(), askedMs = 0 } = deployment.harmFacts ?? {};
+  if (uses.size + spared.length === 0) return [];
   const described = (place: WrittenPlace): string =>
     placeText(place) + useText(uses.get(place.source), askedMs);
+  const isHarmful = (one: DataSwitch): boolean => {
+    const path = `services.${one.service.name}`;
+    const isClear = isRollbackOf(path) || uses.has(one.to?.source ?? '');
+    return spared.includes(path) || (isClear && hasNewerData(one, uses));
+  };
   return dataSwitchesOf(change)
-    .filter((one) => hasNewerData(one, uses))
+    .filter(isHarmful)
     .map(({ service, from, to, formerNumber }) => {
       const { name, projectName } = service;
       const path = `services.${name}`;

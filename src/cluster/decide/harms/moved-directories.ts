@@ -27,14 +27,17 @@ export function movedDirectories({
   present,
   next,
   isRollbackOf,
+  spared,
 }: ComparedChange): Harm[] {
   const { project, options, images, imageCommands, disabledServices = [], restores } = deployment;
   return present.flatMap((service): Harm[] => {
     const { name } = service;
     const facts = factsOf(view, service);
     const before = dataDirOf(facts, placesWritten(view, service));
-    if (before === null || !tasksOfService(view, service.id).some((task) => isReady(task, service)))
-      return [];
+    const hasWorked =
+      spared.includes(`services.${name}`) ||
+      tasksOfService(view, service.id).some((task) => isReady(task, service));
+    if (before === null || !hasWorked) return [];
     const harm = { code: 'CLUSTER_DATA_HIDDEN', path: `services.${name}` } as const;
     const spec = next.get(name);
     if (spec === undefined) {

@@ -54,7 +54,7 @@ export function checkSecondServers(
     .flatMap((one) => serversOf(view, one))
     .filter((one) => activeTasks(view, one.service).length > 0);
   const wanted = ids.flatMap((id) => wantedServers(next, id, imageCommands));
-  const scaled = isReturn ? [] : wanted.filter((one) => isScaledUp(view, one));
+  const scaled = isReturn ? [] : wanted.filter((one) => isScaledUp(one, running));
   if (scaled.length > 0) return scaled.map(replicaRefusal);
   const starting = wanted.filter(
     ({ service, files }) => !running.some((one) => one.service.id === service.id && one.files === files),
@@ -138,8 +138,10 @@ function wantedServers(view: View, serviceId: string, imageCommands: ImageComman
 }
 
 /** Whether a server gets further replicas on the same files. */
-function isScaledUp(view: View, server: Server): boolean {
-  const before = get(view, 'service', server.service.id);
+function isScaledUp(server: Server, running: readonly Server[]): boolean {
+  const before = running.find(
+    (one) => one.service.id === server.service.id && one.files === server.files,
+  )?.service;
   const countOf = (one: ServiceObject): number =>
     commonWrites(one, () => undefined).length > 0 ? mostContainers(one) : 1;
   return !mayShareDir(server) && countOf(server.service) > Math.max(1, before ? countOf(before) : 0);

@@ -15,7 +15,6 @@ import { putRecord, recordOf, recordsOf, removeRecord } from '../../state/record
 import type { View } from '../../state/view.ts';
 import type { IdGenerator } from '../draft.ts';
 import type { Deployment } from '../../../model/deployment.ts';
-import { isDatabaseName } from '../../../model/generated-keys.ts';
 
 // Each content is one record, which all revisions of the application share. One more has the source itself, with the
 // keys of these records in place of the contents.
@@ -77,10 +76,10 @@ export function filesEditedSince(
   { loadedFrom }: Deployment,
 ): string[] {
   const before = sourceOfRevision(view, revision)?.inPlace ?? {};
-  const isData = (path: string): boolean =>
-    loadedFrom?.inWritable?.[path] !== undefined && isDatabaseName(path);
+  // A container may have made the change itself.
+  const isWritable = (path: string): boolean => loadedFrom?.inWritable?.[path] !== undefined;
   return Object.entries(loadedFrom?.inPlace ?? {})
-    .flatMap(([path, digest]) => ((before[path] ?? digest) === digest || isData(path) ? [] : path))
+    .flatMap(([path, digest]) => ((before[path] ?? digest) === digest || isWritable(path) ? [] : path))
     .slice(0, 5);
 }
 
