@@ -1,13 +1,20 @@
-import { listOf, object, type Shape, textLike } from '../base/shape.ts';
+import { listOf, object, optional, type Shape, textLike } from '../base/shape.ts';
 
 /**
  * The repository that code has come from. `remotes`: the digests of their addresses, which may contain passwords.
- * `roots`: the first commits of its history; a shallow clone knows none.
+ * `roots`: the first commits of its history; a shallow clone knows none. `dir`: the application's directory in it.
  */
-export type CodeOrigin = Readonly<Record<'remotes' | 'roots', readonly string[]>>;
+export type CodeOrigin = Readonly<Record<'remotes' | 'roots', readonly string[]>> & {
+  readonly dir?: string | undefined;
+};
+type HashList = 'remotes' | 'roots';
 
 const hashes = listOf(textLike('a hash', /^[0-9a-f]{40,64}$/));
-export const codeOrigin: Shape<CodeOrigin> = object({ remotes: hashes, roots: hashes });
+export const codeOrigin: Shape<CodeOrigin> = object({
+  remotes: hashes,
+  roots: hashes,
+  dir: optional(textLike('a directory', /^[\s\S]{0,4096}$/)),
+});
 
 export const unknownOrigin: CodeOrigin = { remotes: [], roots: [] };
 
@@ -15,7 +22,7 @@ const hashesMax = 20;
 
 /** Two repositories are only unrelated if their remotes differ and their histories share nothing. */
 export function relationOf(one: CodeOrigin, other: CodeOrigin): 'related' | 'unrelated' | 'unknown' {
-  const shares = (key: keyof CodeOrigin): boolean => one[key].some((hash) => other[key].includes(hash));
+  const shares = (key: HashList): boolean => one[key].some((hash) => other[key].includes(hash));
   if (shares('remotes') || shares('roots')) return 'related';
   const hasRemotes = one.remotes.length + other.remotes.length > 0;
   return hasRemotes && one.roots.length > 0 && other.roots.length > 0 ? 'unrelated' : 'unknown';
@@ -24,9 +31,10 @@ export function relationOf(one: CodeOrigin, other: CodeOrigin): 'related' | 'unr
 /** What is known after a deployment. A fork or a shallow clone adds to it, and an unrelated repository replaces it. */
 export function originAfter(known: CodeOrigin, deployed: CodeOrigin): CodeOrigin {
   const kept = relationOf(known, deployed) === 'unrelated' ? unknownOrigin : known;
-  const joined = (key: keyof CodeOrigin): string[] =>
+  const joined = (key: HashList): string[] =>
     [...new Set([...kept[key], ...deployed[key]])].slice(-hashesMax);
-  return { remotes: joined('remotes'), roots: joined('roots') };
+  const { dir = kept.dir } = deployed;
+  return { remotes: joined('remotes'), roots: joined('roots'), ...(dir !== undefined && { dir }) };
 }
 
 /** The host and the path of a remote, which are the same for ssh and https. */

@@ -49,20 +49,25 @@ export async function headOf(dir: string, env: Environment): Promise<Head | null
   return commit === '' ? null : { commit, author, subject, hasChanges: edits !== '' };
 }
 
-/** The URLs of a checkout's remotes, and its first commits unless it is shallow. Errors: CLI_CHECKOUT. */
+/**
+ * Reads the URLs of a checkout's remotes, its first commits unless it is shallow, and the path of `dir` in it.
+ * Errors: CLI_CHECKOUT.
+ */
 export async function ancestryOf(
   dir: string,
   env: Environment,
-): Promise<Readonly<Record<'urls' | 'roots', readonly string[]>>> {
+): Promise<Readonly<Record<'urls' | 'roots', readonly string[]>> & { readonly prefix?: string }> {
   if (!hasRepository(dir)) return { urls: [], roots: [] };
-  const [remotes, shallow, roots] = await Promise.all([
+  const [remotes, facts, roots] = await Promise.all([
     git(dir, env, ['remote', '--verbose']),
-    git(dir, env, ['rev-parse', '--is-shallow-repository']),
+    git(dir, env, ['rev-parse', '--is-shallow-repository', '--show-prefix']),
     git(dir, env, ['rev-list', '--max-parents=0', '--ignore-missing', 'HEAD', '--']),
   ]);
+  const [shallow, prefix = ''] = facts.split('\n');
   return {
+    prefix,
     urls: remotes.match(/(?<=\t).+(?= \(fetch\))/g) ?? [],
-    roots: shallow.trim() === 'true' ? [] : (roots.match(/\w+/g) ?? []),
+    roots: shallow === 'true' ? [] : (roots.match(/\w+/g) ?? []),
   };
 }
 

@@ -133,7 +133,15 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
       'CLI_OTHER_APPLICATION',
     );
     await sh('stranger', 'flotilla --context prod deploy -p store');
-    await sh('store', 'flotilla deploy');
+    expect(await sh('store', 'flotilla deploy', 1)).toContain('CLI_OTHER_APPLICATION');
+    await sh('store', 'flotilla deploy -p store');
+  });
+
+  test('a namesake in a monorepo needs -p, but a moved directory goes on', async () => {
+    write({ 'mono/a/api/compose.yaml': compose('api'), 'mono/b/api/compose.yaml': compose('api') });
+    await sh('mono', `${repository('mono')}; cd a/api; flotilla --context prod deploy`);
+    expect(await sh('mono/b/api', 'flotilla --context prod deploy', 1)).toContain('deployed from a/api');
+    await sh('mono', 'git mv a c; cd c/api; flotilla --context prod deploy');
   });
 
   test("a worktree's deployment to the laptop ends with the command for its repository's server", async () => {

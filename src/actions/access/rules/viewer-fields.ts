@@ -36,7 +36,7 @@ inspectAccess: permission user
 inspectAccess.user: name role projects
 getCa: certificate isRotating nextNode
 inspectCode: files profiles trialMs options origin rollbackRevision
-inspectCode.origin: remotes roots
+inspectCode.origin: remotes roots dir
 inspectSwarm: id version createdMs updatedMs settings certificate isRotating
 createUiLink: url networkUrl expiresMs
 AccessEntry: timeMs node client method host path protocol status sizeBytes durationMs end projectName serviceName
