@@ -44,7 +44,8 @@ export async function targetOf(
       : null;
   if (ignored !== null && ignored !== name)
     await context.err.write(
-      `warning: COMPOSE_PROJECT_NAME is ${plainLine(ignored)}, but this command works on the linked application ${name}; ` +
+      `warning: COMPOSE_PROJECT_NAME is ${plainLine(ignored)}, ` +
+        `but this command works on the linked application ${name}; ` +
         '-p chooses another\n',
     );
   context.application = { name, isGiven: given !== undefined };

@@ -41,8 +41,12 @@ export async function checkOrigin(
   if (relation === 'unrelated')
     throw new AppError({
       code: 'CLI_OTHER_APPLICATION',
-      message: `${name} was deployed from a repository that shares no remote and no commit with this one; nothing was changed`,
-      hint: `add -p with a new name for a second application, or -p ${name} to give this code the domains, variables and data of ${name}`,
+      message:
+        `${name} was deployed from a repository that shares no remote ` +
+        `and no commit with this one; nothing was changed`,
+      hint:
+        `add -p with a new name for a second application, ` +
+        `or -p ${name} to give this code the domains, variables and data of ${name}`,
     });
   if (!isChosen && !isLinked && relation === 'related' && hasNeighbour(directory, own.dir, known.dir))
     throw new AppError({

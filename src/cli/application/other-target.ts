@@ -30,6 +30,7 @@ export async function otherTargetNotes(
     .filter((one) => one !== defaultContext)
     .map(
       (one) =>
-        `To deploy to ${one} instead: ${['flotilla', optionFor(one), 'deploy', ...project, ...words.map(shellWord)].join(' ')}`,
+        `To deploy to ${one} instead: ` +
+        ['flotilla', optionFor(one), 'deploy', ...project, ...words.map(shellWord)].join(' '),
     );
 }

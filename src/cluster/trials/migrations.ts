@@ -11,7 +11,7 @@ type Overlap = { readonly migratedMs: number; readonly replacedMs: number };
 
 const failuresMin = 2;
 
-/** Says why a return would make things worse; undefined if nothing shows that. In: the service's visits, oldest first. */
+/** Says why a return would make things worse, if anything shows that. In: the service's visits, oldest first. */
 export function reasonToStay(
   view: View,
   { release, trial }: RunningTrial,

@@ -36,7 +36,9 @@ export async function refuseMergedDatabases(
       message:
         `service ${service} has the name of the ${kind} database in the override file, ` +
         `so that database would get its ${added.join(' and ')}`,
-      hint: `give the service in the compose file another name; to see the database: flotilla override show -p ${project.name}`,
+      hint:
+        `give the service in the compose file another name; ` +
+        `to see the database: flotilla override show -p ${project.name}`,
     });
     throw locatedError(refusalOf([problemAt(`services.${service}.${added[0]}`, error)]), files);
   }

@@ -86,7 +86,7 @@ export function keptName(
 /** How long the data of a removed volume or application is kept. */
 export const keptMs: number = 7 * 24 * 60 * 60_000;
 
-/** When a removed volume, or one with unknown files, is deleted. Other kept volumes stay until the user removes them. */
+/** When a removed volume, or one with unknown files, is deleted. Other kept volumes never expire. */
 export function keptUntilMs({
   labels,
   createdMs,

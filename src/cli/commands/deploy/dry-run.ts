@@ -38,7 +38,8 @@ export async function printDryRun(
     `Application: ${name} (${sourceTexts[nameSource]})`,
     `Directory:   ${directory}`,
     ...(variables.length === 0 ? [] : [`Would store the variables ${variables.join(', ')}`]),
-    `Would send ${counted(entries.length, 'file')} (${bytesSize(totalBytesOf(entries))}), except those that the server has:`,
+    `Would send ${counted(entries.length, 'file')} (${bytesSize(totalBytesOf(entries))}), ` +
+      `except those that the server has:`,
     ...entries.map((one) => `  ${one.name}`).sort(),
     ...(await planLines(context, target, code)),
     'This was a dry run, so nothing was stored.',

@@ -58,7 +58,8 @@ function hasNewerData(
 function useText(use: DataUse | undefined, nowMs: number): string {
   if (use === undefined) return '';
   if (use.writtenMs === null) return ' (empty)';
-  return ` (${humanSize(use.sizeBytes)}, last written ${humanDuration((nowMs - use.writtenMs) / 1000).toLowerCase()} ago)`;
+  const age = humanDuration((nowMs - use.writtenMs) / 1000).toLowerCase();
+  return ` (${humanSize(use.sizeBytes)}, last written ${age} ago)`;
 }
 
 /** Gives a service its present version, with the volumes and networks that this needs. */

@@ -62,7 +62,9 @@ function brokenUrls(
     {
       code: 'CLUSTER_LOCKED_OUT',
       path: `services.${service.name}`,
-      message: `the new password of ${service.name} contains /, ? or #, so most clients can't read the URL that ${names.join(' and ')} would get`,
+      message:
+        `the new password of ${service.name} contains /, ? or #, ` +
+        `so most clients can't read the URL that ${names.join(' and ')} would get`,
       hint: 'choose a password of letters and digits, in the database and in the variable',
       // The database may already have this password, and some clients accept such a URL.
       isAllowed: true,
