@@ -5,9 +5,9 @@ import { differencesOf, minimize } from './compare.ts';
 import { intended } from './intended.ts';
 import { stepsOf } from './steps.ts';
 
-test('docs/migrating.md lists exactly the intended differences', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/migrating.md'), 'utf8');
-  const [, section = ''] = /### Commands with another result\n([^#]*)/.exec(page) ?? [];
+test('docs/internals/conformance.md lists exactly the intended differences', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/internals/conformance.md'), 'utf8');
+  const [, section = ''] = /## Commands with another result\n([^#]*)/.exec(page) ?? [];
   expect(section.match(/(?<=^- ).*/gm)).toEqual(intended.map((one) => one.text));
 });
 

@@ -3,7 +3,7 @@ import type { Outcome } from './facts.ts';
 import type { Step } from './steps.ts';
 
 export type Intended = {
-  /** The sentence in docs/migrating.md, which also gives the reason. */
+  /** The sentence in docs/internals/conformance.md, which also gives the reason. */
   readonly text: string;
   readonly explains?: (one: Difference, ran: Ran) => boolean;
   /** Whether Flotilla says that it takes another way than Docker. That ends the sequence. */
