@@ -16,5 +16,5 @@ writeFileSync(join(docs, 'api.md'), apiPage());
 writeFileSync(join(docs, 'cli.md'), await cliPage());
 writeFileSync(join(docs, 'docker-commands.md'), await dockerPage());
 writeFileSync(join(docs, '..', 'schemas', 'api.json'), apiSchema());
-for (const [name, hasVersion] of Object.entries(versionPages))
-  writeFileSync(join(docs, name), withVersionTables(readFileSync(join(docs, name), 'utf8'), hasVersion));
+for (const name of Object.keys(versionPages))
+  writeFileSync(join(docs, name), withVersionTables(readFileSync(join(docs, name), 'utf8'), name));

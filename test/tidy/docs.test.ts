@@ -50,10 +50,10 @@ describe('the documentation matches the code', () => {
     expect(read('docs/errors.md')).toBe(errorsPage());
   });
 
-  test.for(Object.entries(versionPages))(
+  test.for(Object.keys(versionPages))(
     'the tables of versions in docs/%s are up to date: make docs generates them',
-    ([name, hasVersion]) => {
-      expect(read(`docs/${name}`)).toBe(withVersionTables(read(`docs/${name}`), hasVersion));
+    (name) => {
+      expect(read(`docs/${name}`)).toBe(withVersionTables(read(`docs/${name}`), name));
     },
   );
 
