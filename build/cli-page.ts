@@ -25,6 +25,7 @@ Generated from the declarations of the commands by \`make docs\`. \`flotilla hel
 
 - Every switch takes a value, as in Docker: \`--detach=false\`.
 - An option of Docker that is not supported [fails with its reason](docker-commands.md). Some older spellings work, but are not listed.
+- Some commands have a second name. \`ingress\` is \`domain\`, and \`compose history\` is \`app history\`. \`compose backup\`, \`backups\` and \`restore\` are \`backup create\`, \`snapshots\` and \`restore\`. Under \`compose\`, they don't follow [the link of a checkout](remote.md#linked-checkouts).
 - Results go to standard output; progress, warnings and [errors](errors.md) go to standard error.
 
 | Exit code | Meaning |

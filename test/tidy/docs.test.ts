@@ -105,14 +105,26 @@ describe('the documentation matches the code', () => {
   });
 });
 
+const wordCount = (paths: readonly string[]): number =>
+  paths.flatMap((page) => read(page).trim().split(/\s+/)).length;
+
 test('the guide can be read in an evening', () => {
   const guide = pages.filter((page) => page.startsWith('docs/guide/'));
   expect(guide.length).toBeGreaterThan(0);
   expect(guide.length, 'pages: merge two, or move one to the reference').toBeLessThanOrEqual(15);
-  const words = guide.flatMap((page) => read(page).trim().split(/\s+/));
-  expect(words.length, 'words: move rules and corner cases to the reference').toBeLessThanOrEqual(
-    20_000,
+  expect(wordCount(guide), 'words: move rules and corner cases to the reference').toBeLessThan(12_000);
+});
+
+test('the written reference stays short', () => {
+  const generated = ['api', 'cli', 'compose-support', 'docker-commands', 'errors'].map(
+    (name) => `docs/${name}.md`,
   );
+  const written = pages.filter((page) => dirname(page) === 'docs' && !generated.includes(page));
+  expect(written.length).toBeGreaterThan(0);
+  expect(
+    wordCount(written),
+    'words: remove repetitions, or move rare cases to the internals',
+  ).toBeLessThan(85_000);
 });
 
 describe('links and paths', () => {
