@@ -24,7 +24,7 @@ import { memoryStore } from '../fakes/memory-store.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { loadFiles } from '../spec/load-files.ts';
 
-// Deployments from a broken or malicious API client (issue 2, invalid input) are either rejected with a code
+// Deployments from a broken or malicious API client are either rejected with a code
 // or carried out. They never cause an internal error in the daemon, and never reach the store in a form that
 // its readers can't handle: planner, agent, network, `ps`.
 const folders: string[] = [];

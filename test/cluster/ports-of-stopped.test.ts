@@ -4,7 +4,7 @@ import { allOf } from '../../src/cluster/state/view.ts';
 import type { Service } from '../../src/model/project.ts';
 import { deployment, service, World } from './world.ts';
 
-// Stopped containers release their ports and reservations, as with Docker (issue 9, item 13).
+// Stopped containers release their ports and reservations, as with Docker.
 const published = (port: string): Partial<Service> => ({
   ports: [{ target: 80, published: port, protocol: 'tcp' }],
 });

@@ -4,8 +4,7 @@ import { allOf } from '../../src/cluster/state/view.ts';
 import type { Network, Project } from '../../src/model/project.ts';
 import { deployment, service, World } from './world.ts';
 
-// A network or volume that other applications use is neither deleted nor taken away from their containers
-// (issue 9, items 8 and 9).
+// A network or volume that other applications use is neither deleted nor taken away from their containers.
 const own: Partial<Project> = {
   networks: { web: { name: 'shared-web', ipam: {} } },
   volumes: { data: { name: 'shared-data' } },

@@ -4,7 +4,7 @@ import type { ConfigSource } from '../../src/model/project.ts';
 import { deployment, service } from '../cluster/world.ts';
 import { type Cluster, cluster } from './one-node.ts';
 
-// A log entry has a size limit, but commands and reports must not be affected by it (issue 9, item 11).
+// A log entry has a size limit, but commands and reports must not be affected by it.
 async function started(one: Cluster, wanted: Deployment): Promise<void> {
   const { revision, services } = await one.manager.control.deploy(wanted);
   const { name: projectName } = wanted.project;

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { endDaemonIn, eventually, home, makeWorld, type Ran, type World } from './world.ts';
 
-// Invalid input (issue 2): each error has a code, its position, the reason and a hint. Nothing has changed,
+// Invalid input: each error has a code, its position, the reason and a hint. Nothing has changed,
 // and nothing is left behind.
 let world: World;
 let held: Server;

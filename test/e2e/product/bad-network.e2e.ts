@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeWorld, type World } from './world.ts';
 
-// A network that the node can't create must not affect other applications (issue 9, item 10).
+// A network that the node can't create must not affect other applications.
 let world: World;
 beforeAll(async () => {
   world = await makeWorld();

@@ -4,7 +4,7 @@ import { useOwnImages, useWorld } from './use-world.ts';
 import { eventually, type World } from './world.ts';
 
 // Anybody can write an image's configuration. Invalid ones are rejected with a code when the container runs,
-// and leave nothing behind (issue 2, invalid input; SECURITY I5, E9).
+// and leave nothing behind.
 let world: World;
 let images: OwnImages;
 useWorld((made) => void (world = made));

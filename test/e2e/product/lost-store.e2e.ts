@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, makeWorld, type World } from './world.ts';
 
-// A store that knows less than the node must never cause the loss of a container or its data (issue 9, item
-// 7).
+// A store that knows less than the node must never cause the loss of a container or its data.
 let world: World;
 let cwd: string;
 const port = 20_000;
