@@ -25,9 +25,9 @@ export function readCases(path: string): readonly Case[] {
   );
 }
 
-/** The directory of the recorded cases: `CASES`, or beside the checkout. */
+/** The directory of the recorded cases. Without `CASES`, it is a path that doesn't exist, and names that variable. */
 export function casesRoot(): string {
-  return process.env['CASES'] ?? new URL('../../../shared/conformance', import.meta.url).pathname;
+  return process.env['CASES'] ?? '$CASES';
 }
 
 /** The sets that tests read, by their path below `casesRoot`. test/conformance/README.md describes them. */

@@ -9,6 +9,7 @@ import { buildOciConfig } from '../../src/engine/container/oci-spec.ts';
 import type { OciFacts } from '../../src/engine/container/oci-spec.ts';
 import type { OciConfig } from '../../src/engine/container/oci-types.ts';
 import { plainImage, plainSpec } from './plain-spec.ts';
+import { casesRoot } from '../conformance/set.ts';
 
 const facts: OciFacts = {
   id: 'ab'.repeat(32),
@@ -99,10 +100,7 @@ const built: readonly (readonly [string, OciConfig])[] = [
 
 /** The schemas of the specification; null if they are missing. */
 function schemaCheck(): ((document: unknown) => boolean) | null {
-  const dir = join(
-    process.env['CASES'] ?? join(import.meta.dirname, '../../../shared/conformance'),
-    'oci/runtime',
-  );
+  const dir = join(casesRoot(), 'oci/runtime');
   if (!existsSync(dir)) return null;
   const ajv = new Ajv({ strict: false, validateFormats: false });
   for (const name of readdirSync(dir).filter((one) => one.endsWith('.json'))) {

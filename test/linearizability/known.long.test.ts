@@ -5,11 +5,9 @@ import { check } from './checker.ts';
 import type { Operation } from './checker.ts';
 import { registerModel, textModel } from './models.ts';
 import type { RegisterInput, RegisterOutput, TextInput } from './models.ts';
+import { casesRoot } from '../conformance/set.ts';
 
-const dir = join(
-  process.env['CASES'] ?? join(import.meta.dirname, '../../../shared/conformance'),
-  'linearizability',
-);
+const dir = join(casesRoot(), 'linearizability');
 
 /**
  * Jepsen's log of a register: `INFO jepsen.util - 3 :ok :cas [3 0]`. A failed read says nothing; any other
