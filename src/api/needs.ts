@@ -89,7 +89,9 @@ export const tryLoginOnNode = operation({
   ...betweenNodes,
   path: '/v1/node/databases/login',
   summary: 'Try a password with the client in the container of a database',
-  body: message(object({ containerId: text, family: text, host: text, user: text, password: text })),
+  body: message(
+    object({ containerId: text, family: text, host: text, user: text, password: text, database: text }),
+  ),
   response: message(oneOf('accepted', 'rejected', 'unclear')),
 });
 

@@ -2,13 +2,14 @@ import { expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import { changeOf } from '../../src/cluster/decide/harms/change.ts';
 import { dataSwitchesOf } from '../../src/cluster/decide/harms/data-switches.ts';
-import { passwordChangesOf } from '../../src/cluster/decide/harms/lockouts.ts';
+import { loginChangesOf } from '../../src/cluster/decide/harms/login-changes.ts';
 import { revisionsOfProject, servicesOfProject } from '../../src/cluster/state/view.ts';
 import { hasBrokenFormerCode } from '../../src/cluster/trials/migrations.ts';
 import { databaseOf } from '../../src/model/data/database-server.ts';
 import { withDatabasesOf } from '../../src/spec/print/edit-databases.ts';
 import { fc } from '../property.ts';
 import { deployment, service, World } from './world.ts';
+import { releaseAdvice } from '../../src/cluster/decide/releases/release-outcome.ts';
 
 const on = (source, fields = {}) =>
   service({
@@ -111,7 +112,43 @@ test.for([
   ['the volume is new', withPassword('new', 'new', 'c'), false],
 ])('a rejected password: %s', ([, next, isRefused]) => {
   const world = worldAfter(withPassword('old', 'old'));
-  expect(world.up({ ...next, ...push, ...written({}, ['db/postgres']) }).isRefused).toBe(isRefused);
+  expect(world.up({ ...next, ...push, ...written({}, ['db/postgres/web']) }).isRefused).toBe(isRefused);
+});
+
+const withLogin = (url, variables = {}, name = 'db') =>
+  fileOf({
+    [name]: on('a', { environment: { POSTGRES_PASSWORD: 'old', ...variables } }),
+    web: web(url),
+  });
+test.for([
+  ['a password in the client only', withLogin('pg://postgres:n%20w@db/x'), ['postgres:n w:']],
+  [
+    'a renamed service',
+    withLogin('pg://postgres:new@pg/x', { POSTGRES_PASSWORD: 'new' }, 'pg'),
+    ['postgres:new:'],
+  ],
+  [
+    'another database for both',
+    withLogin('pg://postgres:old@db/two', { POSTGRES_DB: 'two' }),
+    ['postgres:old:two'],
+  ],
+  ['a database that the client may create', withLogin('pg://postgres:old@db/two'), []],
+  ['a user that a migration may create', withLogin('pg://reader:new@db/x'), []],
+  ['another host', withLogin('pg://postgres:new@elsewhere/x'), []],
+  ['a variable for the shell', withLogin('pg://postgres:$SECRET@db/x'), []],
+  ['a lone percent sign', withLogin('pg://postgres:1%@db/x'), []],
+])('the logins to try after %s', ([, next, logins]) => {
+  const found = loginChangesOf(changeOf(worldAfter(withLogin('pg://postgres:old@db/x')).view, next));
+  expect(
+    found.filter((one) => one.keepsFiles).map(({ after }) => Object.values(after).join(':')),
+  ).toEqual(logins);
+});
+
+test('after a return across a migration, the advice goes forward again', () => {
+  const adviceAfter = (trial) =>
+    JSON.stringify(releaseAdvice(worldAfter(first).view, 'shop', { returnedTo: 1, held: {}, trial }));
+  expect(adviceAfter({ revision: 2, migration: 'migrate' })).toContain('flotilla rollback -p shop 2');
+  expect(adviceAfter({ revision: 2 })).not.toContain('rollback');
 });
 
 test('a password that breaks its URL gets a warning, which does not show it', () => {
@@ -125,7 +162,7 @@ test('a password that breaks its URL gets a warning, which does not show it', ()
 });
 
 test.for([
-  [{ 'x-backup': 'mariadb' }, ['db/root']],
+  [{ 'x-backup': 'mariadb' }, ['db/root/its backups']],
   [{}, []],
 ])("with %j, a new password for MariaDB's root is tried as %j", ([keys, tried]) => {
   const file = (password) =>
@@ -134,7 +171,7 @@ test.for([
       keys,
     );
   const change = changeOf(worldAfter(file('old')).view, file('new'));
-  expect(passwordChangesOf(change).map((one) => one.key)).toEqual(tried);
+  expect(loginChangesOf(change).map((one) => one.key)).toEqual(tried);
 });
 
 test('replicas of a database that were only created do not start', () => {
@@ -148,7 +185,7 @@ test('new code and a new volume raise no question for a node', () => {
   const { view } = worldAfter(first, second);
   for (const key of ['b', 'c']) {
     const change = changeOf(view, { ...fileOf({ db: on(key), web: web('3') }), ...push });
-    expect([...dataSwitchesOf(change), ...passwordChangesOf(change)]).toEqual([]);
+    expect([...dataSwitchesOf(change), ...loginChangesOf(change)]).toEqual([]);
   }
 });
 

@@ -1,9 +1,8 @@
 import { AppError } from '../../base/app-error.ts';
 import type { FormerImage } from '../../cluster/decide/lone-images.ts';
-import type { NodeObject } from '../../model/objects.ts';
 import { askNodes, type NodeResult } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
-import type { CheckedDeployment } from '../../manager/control.ts';
+import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { imagesOn } from './node-images.ts';
 
@@ -29,15 +28,14 @@ export function holdersIn(results: readonly NodeResult<boolean>[]): NodeObject[]
 export async function requireFormerImages(
   context: ManagerContext,
   deployment: PreparedDeployment,
-  checked: CheckedDeployment,
+  started: readonly Pick<ServiceObject, 'name' | 'image'>[],
 ): Promise<void> {
   const { queries } = context;
-  const { restores, completed = [] } = deployment;
-  for (const change of checked.decision.changes) {
-    if (change.kind !== 'put' || change.object.kind !== 'service') continue;
-    const { id, name, image, desired } = change.object;
-    if (image?.digest !== null || desired !== 'running' || completed.includes(name)) continue;
-    if (queries.get('service', id)?.image?.id === image.id) continue;
+  const { project, restores, completed = [] } = deployment;
+  const present = queries.services(project.name);
+  for (const { name, image } of started) {
+    if (image?.digest !== null || completed.includes(name)) continue;
+    if (present.some((one) => one.name === name && one.image?.id === image.id)) continue;
     const results = await findImageOn(context, { id: image.id, nodes: queries.all('node') });
     if (!results.every((one) => one.kind === 'down' || (one.kind === 'answer' && !one.answer))) continue;
     const down = results.flatMap((one) => (one.kind === 'down' ? one.node.hostname : []));

@@ -41,7 +41,12 @@ export const dataOnNodeActions: readonly Action[] = [
     if (login === undefined) return 'unclear';
     const session = await engine.containers.exec(body.containerId, {
       argv: ['sh', '-c', login.command],
-      environment: { LOGIN_HOST: body.host, LOGIN_USER: body.user, LOGIN_PASSWORD: body.password },
+      environment: {
+        LOGIN_HOST: body.host,
+        LOGIN_USER: body.user,
+        LOGIN_PASSWORD: body.password,
+        LOGIN_DATABASE: body.database,
+      },
       user: null,
       workingDir: null,
       tty: false,
@@ -54,7 +59,7 @@ export const dataOnNodeActions: readonly Action[] = [
       (_, chunk) => void (output = (output + Buffer.from(chunk).toString()).slice(-outputCharsMax)),
     );
     if ((await session.exitCode) === 0) return 'accepted';
-    return output.includes(login.rejection) ? 'rejected' : 'unclear';
+    return login.rejection.test(output) ? 'rejected' : 'unclear';
   }),
 ];
 

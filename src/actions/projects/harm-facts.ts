@@ -1,7 +1,11 @@
 import { measureDataOnNode, tryLoginOnNode } from '../../api/needs.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
-import { type PasswordChange, passwordChangesOf } from '../../cluster/decide/harms/lockouts.ts';
+import {
+  type Login,
+  type LoginChange,
+  loginChangesOf,
+} from '../../cluster/decide/harms/login-changes.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
 import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
@@ -23,9 +27,7 @@ export async function findHarmFacts(
   const [uses, logins] = await Promise.all([
     Promise.all(dataSwitchesOf(change).map((one) => measureBoth(parts, one, signal))),
     Promise.all(
-      passwordChangesOf(change).map(async (one) =>
-        (await isRejected(parts, one, signal)) ? one.key : [],
-      ),
+      loginChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : [])),
     ),
   ]);
   return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
@@ -62,11 +64,11 @@ async function measureBoth(
 
 async function isRejected(
   parts: Parts,
-  { task, family, user, nextUser, before, after }: PasswordChange,
+  { task, family, before, after }: LoginChange,
   signal: AbortSignal,
 ): Promise<boolean> {
   // The official image of PostgreSQL trusts its loopback address.
-  const login = {
+  const server = {
     containerId: task.containerId,
     family,
     host: task.attachments[0]?.ip ?? '127.0.0.1',
@@ -76,12 +78,9 @@ async function isRejected(
     msMax: answerMsMax,
     signal,
     ask: async (node, late) => {
-      const verdictOn = (name: string, password: string): Promise<string> =>
-        node.call(tryLoginOnNode, { body: { ...login, user: name, password } }, late);
-      return (
-        (await verdictOn(nextUser, after)) === 'rejected' &&
-        (await verdictOn(user, before)) === 'accepted'
-      );
+      const verdictOn = (login: Login): Promise<string> =>
+        node.call(tryLoginOnNode, { body: { ...server, ...login } }, late);
+      return (await verdictOn(after)) === 'rejected' && (await verdictOn(before)) === 'accepted';
     },
   });
   return result?.kind === 'answer' && result.answer;

@@ -2,6 +2,7 @@
 export type DatabaseAccount = {
   readonly users: readonly string[];
   readonly passwords: readonly string[];
+  readonly databases?: readonly string[];
   readonly defaultUser?: string;
   /** The recipe of its backups needs this password. */
   readonly isOfRecipe?: true;
@@ -10,10 +11,10 @@ export type DatabaseAccount = {
 /** How to log in to a database that only reads its passwords when it is created. */
 export type DatabaseLogin = {
   readonly accounts: readonly DatabaseAccount[];
-  /** A shell command for the server's container. It gets LOGIN_HOST, LOGIN_USER and LOGIN_PASSWORD. */
+  /** A shell command for the server's container. It gets LOGIN_HOST, LOGIN_USER, LOGIN_PASSWORD and LOGIN_DATABASE. */
   readonly command: string;
-  /** What that command prints if the password is wrong. */
-  readonly rejection: string;
+  /** What that command prints if the password is wrong, or if the database is missing. */
+  readonly rejection: RegExp;
 };
 
 /** Database servers that share a format of files. */
@@ -51,10 +52,17 @@ export const databases: readonly Database[] = [
     ports: { pg: 5432, postgres: 5432, postgresql: 5432 },
     login: {
       accounts: [
-        { users: ['POSTGRES_USER'], passwords: ['POSTGRES_PASSWORD'], defaultUser: 'postgres' },
+        {
+          users: ['POSTGRES_USER'],
+          passwords: ['POSTGRES_PASSWORD'],
+          databases: ['POSTGRES_DB'],
+          defaultUser: 'postgres',
+        },
       ],
-      command: `PGPASSWORD=$LOGIN_PASSWORD psql -X -w -h "$LOGIN_HOST" -U "$LOGIN_USER" -d postgres -c ''`,
-      rejection: 'password authentication failed',
+      command:
+        `PGPASSWORD=$LOGIN_PASSWORD PGDATABASE=\${LOGIN_DATABASE:-postgres} ` +
+        `psql -X -w -h "$LOGIN_HOST" -U "$LOGIN_USER" -c ''`,
+      rejection: /password authentication failed|database ".*" does not exist/,
     },
   },
   {
@@ -74,7 +82,11 @@ export const databases: readonly Database[] = [
     ports: { mysql: 3306, mysql2: 3306, mariadb: 3306 },
     login: {
       accounts: [
-        { users: ['MARIADB_USER', 'MYSQL_USER'], passwords: ['MARIADB_PASSWORD', 'MYSQL_PASSWORD'] },
+        {
+          users: ['MARIADB_USER', 'MYSQL_USER'],
+          passwords: ['MARIADB_PASSWORD', 'MYSQL_PASSWORD'],
+          databases: ['MARIADB_DATABASE', 'MYSQL_DATABASE'],
+        },
         {
           users: [],
           passwords: ['MARIADB_ROOT_PASSWORD', 'MYSQL_ROOT_PASSWORD'],
@@ -84,8 +96,8 @@ export const databases: readonly Database[] = [
       ],
       command:
         'MYSQL_PWD=$LOGIN_PASSWORD "$(command -v mariadb || command -v mysql)" ' +
-        `-h "$LOGIN_HOST" -u "$LOGIN_USER" -e 'select 1'`,
-      rejection: 'ERROR 1045',
+        `-h "$LOGIN_HOST" -u "$LOGIN_USER" \${LOGIN_DATABASE:+"--database=$LOGIN_DATABASE"} -e 'select 1'`,
+      rejection: /ERROR 104[459]/,
     },
   },
   {

@@ -50,7 +50,8 @@ test('after one server has become three, a rollback does without the first', asy
   const run = (line: string) => others[0].run(line.split(' '), { timeoutMs: 120_000 });
   const served = () => run('exec -p shop web cat /version').then((one) => one.stdout || one.stderr);
   await expect.poll(served, patiently).toBe('three');
-  expect((await run('rollback -p shop 1')).stderr).toMatch(/nothing was changed.*start node1/s);
+  for (const line of ['rollback -p shop 1', 'compose -p shop rollback 1'])
+    expect((await run(line)).stderr).toMatch(/nothing was changed.*start node1/s);
   expect(await run('rollback -p shop')).toMatchObject({ code: 0 });
   expect(await served()).toBe('two');
 }, 480_000);

@@ -1,10 +1,12 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { needDebian } from '../programs.ts';
 import { laptopOf } from './laptop.ts';
 import { useWorld } from './use-world.ts';
-import type { World } from './world.ts';
+import { home, type World } from './world.ts';
 
 // Ordinary second steps with a real PostgreSQL, judged by the rows that its client reads. The tests build on each other.
 let world: World, shop;
@@ -23,7 +25,7 @@ const fill = (count: number, app = 'shop') =>
     app,
   );
 const hintIn = (output: string, words: string) =>
-  new RegExp(`flotilla (?:--host \\S+ )?(${words}[\\w -]*)`).exec(output)[1];
+  new RegExp(`flotilla (?:--host \\S+ )?(${words}[\\w =-]*)`).exec(output)[1];
 
 beforeAll(async () => {
   await needDebian('git=git', 'restic=restic');
@@ -40,7 +42,7 @@ beforeAll(async () => {
   await ok('compose -p shop backup --init');
 }, 240_000);
 afterAll(async () => {
-  for (const name of ['shop', 'blog', 'a', 'b', 'bills', 'vendor'])
+  for (const name of ['shop', 'blog', 'notes', 'a', 'b', 'bills', 'vendor'])
     await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 90_000);
 
@@ -86,6 +88,19 @@ test('a restore keeps the new password and domain, and the next deployment keeps
   await ok('env apply shop');
   expect(await rows()).toBe('5');
 }, 240_000);
+
+test('at a terminal, Ctrl-C cancels a restore while it names its target', async () => {
+  const line = `exec ${join(home, 'bin/flotilla')} backup restore -p shop`;
+  const child = spawn('script', ['-qec', line, '/dev/null'], { env: world.env });
+  let shown = '';
+  child.stdout.on('data', (chunk) => {
+    shown += chunk;
+    if (chunk.includes('Ctrl-C')) child.stdin.write('\x03');
+  });
+  const [code] = await once(child, 'close');
+  expect(shown).toMatch(/shop on this machine gets the data of backup \w+, from .* ago/);
+  expect([code, await rows()]).toEqual([130, '5']);
+}, 60_000);
 
 test('an override file without the added database says how to get it back', async () => {
   shop.write({ 'small.yaml': 'services: {web: {mem_limit: 1g}}' });
@@ -151,21 +166,49 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   expect([await inWeb('echo $V', 'blog'), await rows('blog')]).toEqual(['3', '1']);
   const edited = (variable: string) =>
     blogOn('old', 4)['compose.yaml'].replace('{POSTGRES_', `{${variable}, POSTGRES_`);
-  blog.write({ 'compose.yaml': edited('POSTGRES_USER: other').replace('//postgres:', '//other:') });
-  expect(await blog.run('deploy')).toEqual({
-    code: 1,
-    output: expect.stringContaining('locks web out'),
-  });
+  for (const text of [
+    edited('POSTGRES_USER: other').replace('//postgres:', '//other:'),
+    edited('POSTGRES_DB: other').replace('db/postgres', 'db/other'),
+    edited('A: b').replace(':secret@', ':other@'),
+  ]) {
+    blog.write({ 'compose.yaml': text });
+    expect(await blog.run('deploy')).toEqual({
+      code: 1,
+      output: expect.stringContaining('locks web out'),
+    });
+  }
   blog.write({ 'compose.yaml': edited('PGDATA: /var/lib/postgresql/data/below') });
-  expect(await blog.ok('deploy')).toContain('to volume blog_old/below hides the data');
+  const moved = await blog.run('deploy');
+  expect([moved.code, await rows('blog')]).toEqual([1, '1']);
+  await blog.ok(hintIn(moved.output, 'app scale'));
+  await blog.ok('deploy');
+  await blog.ok('app scale -p blog db=1');
+  await expect.poll(() => ok('ps --filter name=blog-db'), { timeout: 60_000 }).toContain('(healthy)');
   await fill(7, 'blog');
   await blog.ok('rollback -p blog');
   expect([await inWeb('echo $V', 'blog'), await rows('blog')]).toEqual(['3', '7']);
   blog.write({
     'compose.yaml': blogOn('old', 4)['compose.yaml'].replace('postgresql/data', 'postgresql'),
   });
-  expect(await blog.ok('deploy')).toContain('to an anonymous volume');
+  expect(await blog.run('deploy')).toEqual({
+    code: 1,
+    output: expect.stringContaining('to an anonymous volume'),
+  });
 }, 240_000);
+
+test('the rows from before a first named volume outlast a prune', async () => {
+  const named = blogOn('first', 1);
+  const anonymous = { 'compose.yaml': named['compose.yaml'].replace(/ +volumes.*\n/, '') };
+  const notes = laptopOf(world, 'notes', anonymous, { seenAt: '/srv' });
+  await notes.ok('deploy');
+  await fill(2, 'notes');
+  notes.write(named);
+  expect(await notes.ok('deploy')).toContain('hides the data in an anonymous volume');
+  await ok('volume prune -f');
+  notes.write(anonymous);
+  await notes.ok('deploy');
+  expect(await rows('notes')).toBe('2');
+}, 120_000);
 
 test.each(['LABEL own=1', 'RUN echo exec docker-entrypoint.sh postgres >/start\nCMD ["sh", "/start"]'])(
   'a built database does not run twice on one directory (%#)',

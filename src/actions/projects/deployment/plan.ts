@@ -139,10 +139,14 @@ async function checkPolicies(plan: DeploymentPlan): Promise<void> {
 }
 
 async function checkFormerImages({ context, deployment, checked }: DeploymentPlan): Promise<void> {
-  if (deployment.restores !== undefined)
-    await (
-      await import('../../images/former-images.ts')
-    ).requireFormerImages(context, deployment, checked);
+  if (deployment.restores === undefined) return;
+  const started = checked.decision.changes.flatMap((one) =>
+    one.kind === 'put' && one.object.kind === 'service' && one.object.desired === 'running'
+      ? one.object
+      : [],
+  );
+  const { requireFormerImages } = await import('../../images/former-images.ts');
+  await requireFormerImages(context, deployment, started);
 }
 
 async function* surveyMachines(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, Surveyed | void> {

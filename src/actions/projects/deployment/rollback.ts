@@ -47,6 +47,11 @@ export async function* rollback(
       present.get(name) === specHash ? [] : name,
     );
     await refuseUntrustedLinks(context, deployment, { starting, isDryRun, signal: caller.signal });
+    const { requireFormerImages } = await import('../../images/former-images.ts');
+    const started = Object.entries(deployment.versions ?? {}).flatMap(([name, version]) =>
+      deployment.options.scale[name] === 0 ? [] : { ...version, name },
+    );
+    await requireFormerImages(context, deployment, started);
   }
   const { unrestoredFiles } = await import('../../project-files/unrestored.ts');
   const number =

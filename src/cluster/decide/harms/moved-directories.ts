@@ -13,13 +13,14 @@ import {
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange, Harm } from './change.ts';
 import { withPresentService } from './hidden-data.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
 
 /** Where a server keeps its files. `mount` is null for the anonymous volume of its image. */
 type DataDir = { readonly mount: string | null; readonly text: string };
 
 /**
  * Finds the running databases that would get other files without a switch between two volumes: by another directory in
- * their volume, or to or from an anonymous volume. Moving on gets a warning, and a rollback spares them.
+ * their volume, or to or from an anonymous volume. A rollback spares them.
  */
 export function movedDirectories({
   view,
@@ -49,25 +50,34 @@ export function movedDirectories({
     }
     const imageCommand =
       spec.image === service.spec.image ? facts.imageCommand : imageCommands?.[images?.[name]?.id ?? ''];
-    const after = dataDirOf({ ...facts, spec, imageCommand }, placesWrittenInFile(view, project, name));
+    const places = placesWrittenInFile(view, project, name);
+    const after = dataDirOf({ ...facts, spec, imageCommand }, places);
     if (after === null || after.text === before.text) return [];
     if (before.mount !== null && after.mount !== null && before.mount !== after.mount) return [];
     const message = `moving the database ${name} to ${after.text} hides the data in ${before.text}`;
+    const keepsVolume = places.some((one) => one.source === before.mount);
     if (!isRollbackOf(harm.path))
-      return [
-        {
-          ...harm,
-          message,
-          hint: 'to use that data, deploy the former mounts and variables',
-          isAllowed: true,
-        },
-      ];
+      return [{ ...harm, message, ...wayOn(service, keepsVolume && spec.image === service.spec.image) }];
     const hint =
       restores === undefined
         ? 'to go back anyway, deploy the former code'
         : `to go back anyway, without that data: flotilla compose -p ${project.name} rollback ${restores}`;
     return [{ ...harm, message, hint, spare: (one) => withPresentService(view, one, service) }];
   });
+}
+
+/** Whoever keeps a database's volume and image expects its data. With another volume or image, the user may move on. */
+function wayOn(
+  { projectName, name }: ServiceObject,
+  expectsData: boolean,
+): Pick<Harm, 'hint' | 'isAllowed'> {
+  const hint = 'to use that data, deploy the former mounts and variables';
+  if (!expectsData) return { hint, isAllowed: true };
+  return {
+    hint:
+      `${hint}. To go on without it, deploy while the database is scaled to 0, and then scale it to 1: ` +
+      `flotilla app scale -p ${projectName} ${name}=0`,
+  };
 }
 
 /** null: it is no server with lasting data, or its image doesn't show the directory. */

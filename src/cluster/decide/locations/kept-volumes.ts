@@ -8,6 +8,8 @@ import { allHolds } from './holds.ts';
 import { serviceLabel } from './node-data.ts';
 import { locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf } from './rescue.ts';
+import { databaseOf } from '../../../model/data/database-server.ts';
+import { factsOf } from './service-facts.ts';
 
 /** Whether the cluster counts a volume as data even if no container mounts it. No cleanup may remove such a volume. */
 export function isKeptVolume(view: View, volume: NodeVolume): boolean {
@@ -15,6 +17,7 @@ export function isKeptVolume(view: View, volume: NodeVolume): boolean {
   if (slot !== undefined && allHolds(view).some((hold) => hold.slots.includes(slot))) return true;
   return (
     ownerOfAnonymous(view, volume) !== null ||
+    isOfDatabase(view, volume) ||
     allOf(view, 'volume').some((one) => one.name === name && isKeptByName(view, one))
   );
 }
@@ -27,6 +30,13 @@ export function ownerOfAnonymous(view: View, { nodeId, slot }: NodeVolume): stri
     (one) => one.kind === 'anonymous' && one.nodeId === nodeId && slotOf(one) === slot,
   );
   return record === undefined ? null : serviceLabel(view, record);
+}
+
+/** Whether a deployed database has had this anonymous volume. It gets it back with its former mounts. */
+function isOfDatabase(view: View, { slot }: NodeVolume): boolean {
+  const service = get(view, 'service', slot?.split('/')[0] ?? '');
+  const database = service && databaseOf(factsOf(view, service));
+  return database?.isServer === true && database.isCache !== true;
 }
 
 /** As in Docker, `prune --all` may remove the volumes of an application after `down`. */

@@ -1,0 +1,190 @@
+import { bytesFromBase64 } from '../../../base/base64.ts';
+import { isEqual } from '../../../base/record.ts';
+import { dumpOf } from '../../../model/backups/backup-key.ts';
+import { recipeOf } from '../../../model/backups/recipes/recipes.ts';
+import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
+import type { DatabaseLogin } from '../../../model/data/databases.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { Project, Service } from '../../../model/project.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import { get, tasksOfService } from '../../state/view.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
+import { volumeKeysOf } from '../stack-refs.ts';
+import type { ComparedChange } from './change.ts';
+
+/** An empty `database` means any. */
+export type Login = Readonly<Record<'user' | 'password' | 'database', string>>;
+
+type NewLogin = { readonly before: Login; readonly after: Login; readonly clients: readonly string[] };
+
+/** The clients of a running database would log in differently. */
+export type LoginChange = NewLogin & {
+  readonly key: string;
+  readonly service: ServiceObject;
+  readonly task: TaskObject;
+  readonly family: string;
+  /** A server would run on the present files, under this service's name or another. */
+  readonly keepsFiles: boolean;
+};
+
+/** A version of a service. `read` returns a secret in base64, by its key in the compose file. */
+type Settings = { readonly spec: Service; readonly read: (key: string) => string | undefined };
+
+/** The texts of a service that may have a login: those that it has, and those that it would gain. */
+type Client = { readonly name: string; readonly known: string[]; readonly gained: string[] };
+
+export function loginChangesOf(change: ComparedChange): LoginChange[] {
+  const { view, present, next } = change;
+  return present.flatMap((service) => {
+    const database = databaseOf(factsOf(view, service));
+    if (database?.login === undefined || !database.isServer) return [];
+    const task = tasksOfService(view, service.id).find((one) => one.status.state === 'running');
+    const nextServer = nextServerOf(change, service);
+    const nextName = nextServer ?? service.name;
+    const spec = next.get(nextName);
+    if (task === undefined || spec === undefined) return [];
+    const clients = clientsOf(change).filter(({ name }) => name !== nextName);
+    const versions = [presentSettings(change, service), nextSettings(change, nextName, spec)] as const;
+    const ofServer = byServerVariables(change, database.login, { versions, clients });
+    const found = ofServer.length > 0 ? ofServer : clients.flatMap((one) => byUrls(one, nextName));
+    return found.map((one) => ({
+      ...one,
+      key: [service.name, one.before.user, ...one.clients].join('/'),
+      service,
+      task,
+      family: database.family,
+      keepsFiles: nextServer !== undefined,
+    }));
+  });
+}
+
+/** Finds the accounts for which the server's variables change, if a client gets a new value, too. */
+function byServerVariables(
+  { deployment }: ComparedChange,
+  { accounts }: DatabaseLogin,
+  {
+    versions,
+    clients,
+  }: { readonly versions: readonly [Settings, Settings]; readonly clients: Client[] },
+): NewLogin[] {
+  return accounts.flatMap(({ users, passwords, databases = [], defaultUser = '', isOfRecipe }) => {
+    const loginOf = (settings: Settings): Login => ({
+      user: valueOf(settings, users) ?? defaultUser,
+      password: valueOf(settings, passwords) ?? '',
+      database: valueOf(settings, databases) ?? '',
+    });
+    const [before, after] = [loginOf(versions[0]), loginOf(versions[1])];
+    if (isEqual(before, after) || [before, after].some((one) => !one.user || !one.password)) return [];
+    const getting = (key: keyof Login): string[] => {
+      if (after[key] === before[key] || after[key] === '') return [];
+      const forms = [after[key], encodeURIComponent(after[key].toWellFormed())];
+      return clients.flatMap(({ name, gained }) =>
+        gained.some((text) => forms.some((form) => text.includes(form))) ? name : [],
+      );
+    };
+    const names = new Set([...getting('user'), ...getting('password'), ...getting('database')]);
+    if (isOfRecipe === true && hasRecipe(deployment.project, versions[1].spec)) names.add('its backups');
+    if (names.size === 0) return [];
+    return {
+      before: { ...before, database: '' },
+      after: getting('database').length > 0 ? after : { ...after, database: '' },
+      clients: [...names],
+    };
+  });
+}
+
+/** Finds a URL of this host whose user gets another password. A new user or database may come from a migration. */
+function byUrls({ name, known, gained }: Client, host: string): NewLogin[] {
+  const loginsIn = (texts: string[]): Login[] => texts.flatMap((text) => loginInUrl(text, host) ?? []);
+  return loginsIn(gained).flatMap((after) => {
+    const before = loginsIn(known).find(({ user }) => user === after.user);
+    return before === undefined || isEqual(before, after) ? [] : { before, after, clients: [name] };
+  });
+}
+
+function loginInUrl(text: string, host: string): Login | null {
+  // A shell replaces a variable only inside the container.
+  const url = text.includes('$') ? null : URL.parse(text);
+  if (url?.hostname !== host || url.password === '') return null;
+  try {
+    const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
+    return { user, password, database: '' };
+  } catch {
+    // Clients differ in how they read a lone percent sign.
+    return null;
+  }
+}
+
+function clientsOf(change: ComparedChange): Client[] {
+  return [...change.next].map(([name, spec]) => {
+    const running = change.present.find((one) => one.name === name);
+    const known = running === undefined ? [] : textsOf(presentSettings(change, running));
+    const gained = textsOf(nextSettings(change, name, spec)).filter((text) => !known.includes(text));
+    return { name, known, gained };
+  });
+}
+
+function presentSettings({ view }: ComparedChange, { spec, refs }: ServiceObject): Settings {
+  return { spec, read: (key) => get(view, 'secret', refs.secrets[key] ?? '')?.dataBase64 };
+}
+
+function nextSettings({ view, deployment }: ComparedChange, name: string, spec: Service): Settings {
+  const ids = deployment.versions?.[name]?.refs.secrets ?? {};
+  return {
+    spec,
+    read: (key) => deployment.secretData[key] ?? get(view, 'secret', ids[key] ?? '')?.dataBase64,
+  };
+}
+
+/** Names the service that would run on a database's present files: the same one, or one that replaces it. */
+function nextServerOf(
+  { view, deployment, present, next }: ComparedChange,
+  service: ServiceObject,
+): string | undefined {
+  const facts = factsOf(view, service);
+  const files = placesWritten(view, service).flatMap((place) => serverFilesIn(facts, place) ?? []);
+  const isCandidate = (name: string): boolean =>
+    next.has(service.name) ? name === service.name : present.every((one) => one.name !== name);
+  return [...next].find(
+    ([name, spec]) =>
+      isCandidate(name) &&
+      placesWrittenInFile(view, deployment.project, name).some((place) =>
+        files.includes(serverFilesIn({ ...facts, spec }, place) ?? ''),
+      ),
+  )?.[0];
+}
+
+function hasRecipe(project: Project, spec: Service): boolean {
+  return volumeKeysOf(spec)
+    .flatMap((key) => dumpOf(project, key) ?? [])
+    .some((dump) => recipeOf(dump) !== null);
+}
+
+/** Returns the first of these variables that is set, also through `NAME_FILE` and a secret. */
+function valueOf(
+  { spec: { environment = {}, secrets = [] }, read }: Settings,
+  names: readonly string[],
+): string | undefined {
+  const fromFile = (name: string): string | undefined => {
+    const path = environment[`${name}_FILE`];
+    const secret = secrets.find(
+      ({ source, target = source }) => path === target || path === `/run/secrets/${target}`,
+    );
+    return secret && decoded(read(secret.source ?? ''));
+  };
+  return names.map((name) => environment[name] || fromFile(name)).find(Boolean);
+}
+
+/** Lists the texts in which a service may get a password. */
+function textsOf({ spec: { environment = {}, command, secrets = [] }, read }: Settings): string[] {
+  return [
+    ...Object.values(environment).flatMap((one) => one ?? []),
+    ...(command ?? []),
+    ...secrets.map(({ source = '' }) => decoded(read(source))),
+  ];
+}
+
+function decoded(base64 = ''): string {
+  return new TextDecoder().decode(bytesFromBase64(base64)).replace(/\n+$/, '');
+}
