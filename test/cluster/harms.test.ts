@@ -112,7 +112,7 @@ test.for([
   ['the volume is new', withPassword('new', 'new', 'c'), false],
 ])('a rejected password: %s', ([, next, isRefused]) => {
   const world = worldAfter(withPassword('old', 'old'));
-  expect(world.up({ ...next, ...push, ...written({}, ['db/postgres/web']) }).isRefused).toBe(isRefused);
+  expect(world.up({ ...next, ...push, ...written({}, ['db/postgres/0']) }).isRefused).toBe(isRefused);
 });
 
 const withLogin = (url, variables = {}, name = 'db') =>
@@ -134,6 +134,8 @@ test.for([
   ],
   ['a database that the client may create', withLogin('pg://postgres:old@db/two'), []],
   ['a user that a migration may create', withLogin('pg://reader:new@db/x'), []],
+  ['a name that is only part of a text', withLogin('node app.js', { POSTGRES_DB: 'app' }), []],
+  ['a renamed service with a new URL', withLogin('pg://postgres:new@pg/x', {}, 'pg'), ['postgres:new:']],
   ['another host', withLogin('pg://postgres:new@elsewhere/x'), []],
   ['a variable for the shell', withLogin('pg://postgres:$SECRET@db/x'), []],
   ['a lone percent sign', withLogin('pg://postgres:1%@db/x'), []],
@@ -162,7 +164,7 @@ test('a password that breaks its URL gets a warning, which does not show it', ()
 });
 
 test.for([
-  [{ 'x-backup': 'mariadb' }, ['db/root/its backups']],
+  [{ 'x-backup': 'mariadb' }, ['db/root/0']],
   [{}, []],
 ])("with %j, a new password for MariaDB's root is tried as %j", ([keys, tried]) => {
   const file = (password) =>

@@ -30,7 +30,7 @@ export type DataSwitch = {
   readonly formerNumber: number;
 };
 
-/** Lists the switches that hide data if something has been written. Moving on to a new place is none. */
+/** Lists the switches that hide data if something has been written. Moving to a new place doesn't count. */
 export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
   return change.present.flatMap((service) =>
     placesLeftBy(change, service).flatMap((from) => switchOf(change, service, from) ?? []),

@@ -25,7 +25,7 @@ export function lockouts(change: ComparedChange, spared: readonly string[]): Har
   });
 }
 
-/** Finds a new password that stands in a URL with characters that end the password there. */
+/** Finds a new password that contains /, ? or #, and is unescaped in a URL. */
 function brokenUrls({ next }: ComparedChange, { service, before, after, clients }: LoginChange): Harm[] {
   const isBroken = (url: string | null): boolean =>
     url?.includes('://') === true && url.includes(`:${after.password}@`);
@@ -52,7 +52,10 @@ function wayBack({ view, deployment, history }: ComparedChange, { before }: Logi
   for (const revision of history) {
     const names = Object.entries(sourceOfRevision(view, revision)?.stored ?? {}).flatMap(
       ([name, value]) =>
-        value === before.password && deployment.loadedFrom?.stored[name] !== value ? name : [],
+        (value === before.password || value.includes(`:${before.password}@`)) &&
+        deployment.loadedFrom?.stored[name] !== value
+          ? name
+          : [],
     );
     if (names.length > 0)
       return (

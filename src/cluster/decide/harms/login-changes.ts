@@ -47,10 +47,12 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const clients = clientsOf(change).filter(({ name }) => name !== nextName);
     const versions = [presentSettings(change, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
-    const found = ofServer.length > 0 ? ofServer : clients.flatMap((one) => byUrls(one, nextName));
-    return found.map((one) => ({
+    const ofUrls = clients
+      .flatMap((one) => byUrls(one, [service.name, nextName]))
+      .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
+    return [...ofServer, ...ofUrls].map((one, index) => ({
       ...one,
-      key: [service.name, one.before.user, ...one.clients].join('/'),
+      key: `${service.name}/${one.before.user}/${index}`,
       service,
       task,
       family: database.family,
@@ -79,8 +81,11 @@ function byServerVariables(
     const getting = (key: keyof Login): string[] => {
       if (after[key] === before[key] || after[key] === '') return [];
       const forms = [after[key], encodeURIComponent(after[key].toWellFormed())];
+      // A short name may be part of any text, so it must be a whole value or a field of a URL.
+      const partsOf = (text: string): string | string[] =>
+        key === 'password' ? text : text.split(/[/:@?=;&]/);
       return clients.flatMap(({ name, gained }) =>
-        gained.some((text) => forms.some((form) => text.includes(form))) ? name : [],
+        gained.some((text) => forms.some((form) => partsOf(text).includes(form))) ? name : [],
       );
     };
     const names = new Set([...getting('user'), ...getting('password'), ...getting('database')]);
@@ -94,19 +99,19 @@ function byServerVariables(
   });
 }
 
-/** Finds a URL of this host whose user gets another password. A new user or database may come from a migration. */
-function byUrls({ name, known, gained }: Client, host: string): NewLogin[] {
-  const loginsIn = (texts: string[]): Login[] => texts.flatMap((text) => loginInUrl(text, host) ?? []);
+/** Finds a URL of these hosts whose user gets another password. A new user or database may come from a migration. */
+function byUrls({ name, known, gained }: Client, hosts: readonly string[]): NewLogin[] {
+  const loginsIn = (texts: string[]): Login[] => texts.flatMap((text) => loginInUrl(text, hosts) ?? []);
   return loginsIn(gained).flatMap((after) => {
     const before = loginsIn(known).find(({ user }) => user === after.user);
     return before === undefined || isEqual(before, after) ? [] : { before, after, clients: [name] };
   });
 }
 
-function loginInUrl(text: string, host: string): Login | null {
+function loginInUrl(text: string, hosts: readonly string[]): Login | null {
   // A shell replaces a variable only inside the container.
   const url = text.includes('$') ? null : URL.parse(text);
-  if (url?.hostname !== host || url.password === '') return null;
+  if (url === null || !hosts.includes(url.hostname) || url.password === '') return null;
   try {
     const [user, password] = [decodeURIComponent(url.username), decodeURIComponent(url.password)];
     return { user, password, database: '' };

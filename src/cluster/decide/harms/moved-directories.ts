@@ -71,11 +71,12 @@ function wayOn(
   { projectName, name }: ServiceObject,
   expectsData: boolean,
 ): Pick<Harm, 'hint' | 'isAllowed'> {
-  const hint = 'to use that data, deploy the former mounts and variables';
-  if (!expectsData) return { hint, isAllowed: true };
+  if (!expectsData)
+    return { hint: 'to use that data, deploy the former mounts and variables', isAllowed: true };
   return {
     hint:
-      `${hint}. To go on without it, deploy while the database is scaled to 0, and then scale it to 1: ` +
+      'keep its present mounts and variables. ' +
+      'To move it anyway, deploy while it is scaled to 0, and then scale it to 1: ' +
       `flotilla app scale -p ${projectName} ${name}=0`,
   };
 }

@@ -32,7 +32,7 @@ export function ownerOfAnonymous(view: View, { nodeId, slot }: NodeVolume): stri
   return record === undefined ? null : serviceLabel(view, record);
 }
 
-/** Whether a deployed database has had this anonymous volume. It gets it back with its former mounts. */
+/** Whether a deployed database has had this anonymous volume. Its former mounts would attach it again. */
 function isOfDatabase(view: View, { slot }: NodeVolume): boolean {
   const service = get(view, 'service', slot?.split('/')[0] ?? '');
   const database = service && databaseOf(factsOf(view, service));
