@@ -39,19 +39,28 @@ type Asking = {
  * Errors: CLI_NO_COMPOSE_FILE, CLI_FILE_UNREADABLE.
  */
 export async function* withComposeFile(source: ProjectSource, asking: Asking): Reporting<ProjectSource> {
-  const { owner, top, client, options } = asking;
-  const given = {
+  const { source: chosen, workDir } = yield* chooseComposeFile(source, asking);
+  return yield* withSettledOptions(chosen, { ...runOptionsOf(asking), client: asking.client, workDir });
+}
+
+function runOptionsOf(asking: Asking): RunOptions {
+  const { owner, top, options } = asking;
+  return {
     ...options,
     owner,
     top,
     edition: newestEdition,
     suggest: (flags: string): string => optionCommand(asking, flags),
   };
+}
+
+/** Makes the choice of `withComposeFile`, but stores nothing. */
+export function chooseComposeFile(source: ProjectSource, asking: Asking): Reporting<ChosenFiles> {
+  const given = runOptionsOf(asking);
   const isNamed = (source.file ?? []).length > 0 || source.variables?.['COMPOSE_FILE'] !== undefined;
-  const chosen = yield* isNamed && !asksToGenerate(source)
+  return isNamed && !asksToGenerate(source)
     ? withOwnFile(source, given)
     : findFiles(source, asking, given);
-  return yield* withSettledOptions(chosen.source, { ...given, client, workDir: chosen.workDir });
 }
 
 async function* findFiles(

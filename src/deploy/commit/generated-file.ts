@@ -31,7 +31,11 @@ import { formerInputs, type RunningApplication } from './former-inputs.ts';
 /** `owner`: the application that has these options. */
 export type RunOptions = RecipeOptions & { readonly owner: string };
 
-export type ChosenFiles = { readonly source: ProjectSource; readonly workDir?: string | null };
+export type ChosenFiles = {
+  readonly source: ProjectSource;
+  readonly workDir?: string | null;
+  readonly generatedText?: string;
+};
 
 /** The generated files that an application and, for a preview, its parent run from. Both are in base64. */
 type LastFiles = RunningApplication & {
@@ -91,6 +95,7 @@ export async function* withGeneratedFile(
   return {
     source: { ...source, file: [generatedName], fileAt: (path) => textAt(texts, path) },
     workDir,
+    generatedText: compose,
   };
 }
 

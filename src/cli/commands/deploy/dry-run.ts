@@ -6,11 +6,13 @@ import { bytesSize, counted } from '../../../base/units.ts';
 import type { Upload } from '../../../deploy/upload/read-checkout.ts';
 import { totalBytesOf } from '../../../model/uploads.ts';
 import type { Target } from '../../application/application.ts';
-import { composeFilesOf } from '../../application/check-name.ts';
+import type { ComposeFile } from '../../application/check-name.ts';
+import { runLineForShell } from '../../application/hints.ts';
 import type { CliContext } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { planText } from '../../print/plan.ts';
 import { readDotenvFiles } from '../env/dotenv-files.ts';
+import { chosenFiles } from './chosen-files.ts';
 
 const sourceTexts = {
   option: 'from the command line',
@@ -33,6 +35,7 @@ export async function printDryRun(
   const { name, nameSource, server, directory } = target;
   const entries = upload.groups.flatMap((one) => one.entries);
   const variables = Object.keys(readDotenvFiles(envFiles, context));
+  const chosen = await chosenFiles(await context.daemon(), target, { upload, code, variables });
   const lines = [
     `Server:      ${server.name ?? 'this machine'} (${sourceTexts[server.source]})`,
     `Application: ${name} (${sourceTexts[nameSource]})`,
@@ -41,31 +44,31 @@ export async function printDryRun(
     `Would send ${counted(entries.length, 'file')} (${bytesSize(totalBytesOf(entries))}), ` +
       `except those that the server has:`,
     ...entries.map((one) => `  ${one.name}`).sort(),
-    ...(await planLines(context, target, code)),
+    ...chosen.lines.map((line) => runLineForShell(context, line)),
+    ...(await planLines(context, target, chosen.files)),
     'This was a dry run, so nothing was stored.',
   ];
   await context.out.write(lines.map((line) => `${plainLine(line)}\n`).join(''));
 }
 
 /** Has the server plan the checkout's compose files in place of those that run. */
-async function planLines(context: CliContext, target: Target, code: KnownCode): Promise<string[]> {
+async function planLines(
+  context: CliContext,
+  target: Target,
+  own: readonly ComposeFile[],
+): Promise<string[]> {
   const { name: project, directory } = target;
   const client = await context.daemon();
-  const [own, running] = await Promise.all([
-    composeFilesOf(target, code),
-    client.call(readSource, { project }),
-  ]);
+  const running = await client.call(readSource, { project });
   if (running.revision === 0)
     return [`${project} is not deployed, so all of its services would be new.`];
-  if (own.length === 0)
-    return ['There is no plan, because the server generates the compose file from these files.'];
   const names = own.map((one) => relative(directory, one.path));
   if (own.length !== running.files.length)
     return [
       `There is no plan, because ${project} runs from other compose files than ${names.join(', ')}.`,
     ];
   const files = running.files.map(({ path }, index) => ({ path, text: own[index]?.text ?? '' }));
-  const heading = `The plan for ${names.join(', ')}, if images, options, variables and other files stay as they are:`;
+  const heading = `The plan for ${names.join(', ')}, if images, variables, the override file and other files stay as they are:`;
   let [plan, findings] = ['', [] as string[]];
   try {
     for await (const event of client.events(deploySource, { project, body: { files, mode: 'plan' } }))
