@@ -13,7 +13,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { printed } from '../project-diagnostics.ts';
 import { runChange } from '../run-change.ts';
 import { defineAppCommand, isAppName } from '../application/app-command.ts';
-import { awaitUpload } from '../application/await-upload.ts';
+import { awaitRuns } from '../application/await-runs.ts';
 
 const show = defineAppCommand(
   'override show',
@@ -143,7 +143,7 @@ export async function editOverride(
   body: OverrideEdit,
 ): Promise<void> {
   const client = await context.daemon();
-  await awaitUpload(context, project);
+  await awaitRuns(context, project);
   let findings = '';
   try {
     await runChange({

@@ -20,7 +20,7 @@ import { defineAppCommand, isAppName } from '../../application/app-command.ts';
 import { listProjects } from '../../../api/projects.ts';
 import { nearestWord } from '../../../base/nearest.ts';
 import { forShell } from '../../application/hints.ts';
-import { awaitUpload } from '../../application/await-upload.ts';
+import { awaitRuns } from '../../application/await-runs.ts';
 import { formerVariables, reportReplaced } from './replaced-values.ts';
 
 function declare(command: Command, about: string): Command {
@@ -166,7 +166,7 @@ async function runApply({ args: [project = ''] }: Parsed, context: CliContext): 
       message: `${project} is not deployed`,
       hint: 'its first deployment uses the stored variables',
     });
-  await awaitUpload(context, project);
+  await awaitRuns(context, project);
   const { up } = await import('../../compose/up.ts');
   await up(context, { projectName: project, isOfRevision: true }, [], { atomic: true });
 }
