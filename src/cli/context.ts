@@ -40,6 +40,8 @@ export type CliContext = {
   isLinkFollowed?: boolean;
   /** The application of the command, once it is known. `isGiven`: the command line has named it. */
   application?: { readonly name: string; readonly isGiven: boolean };
+  /** Set once the command names its target, and resolves when it has. */
+  targetNamed?: Promise<void>;
   /** Set if the command teaches its context the other managers. `learned` resolves when that is done. */
   managers?: { readonly mayFallBack: boolean; learned?: Promise<void> };
   readonly nowMs: () => number;

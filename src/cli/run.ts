@@ -84,7 +84,11 @@ function makeContext(out: Output, err: Output): CliContext {
     isStartedByScript: isInGroupOfParent,
     out,
     err,
-    daemon: async () => (await import('./daemon-client.ts')).connectOrStart(context, warnOnce),
+    daemon: async () => {
+      const client = await (await import('./daemon-client.ts')).connectOrStart(context, warnOnce);
+      if (context.application === undefined) return client;
+      return (await import('./application/name-target.ts')).namingTarget(client, context);
+    },
     daemonIfRunning: async (which) => {
       const { connectIfRunning, connectLocally } = await import('./daemon-client.ts');
       return which === 'local' ? connectLocally(process.env) : connectIfRunning(context, warnOnce);

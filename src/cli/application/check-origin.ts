@@ -3,31 +3,70 @@ import { isDeepStrictEqual } from 'node:util';
 import { type KnownCode, noteCodeOrigin } from '../../api/uploads.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
-import {
-  type CodeOrigin,
-  originAfter,
-  relationOf,
-  remoteName,
-  unknownOrigin,
-} from '../../model/code-origin.ts';
-import { ancestryOf } from '../../os/paths/checkout-files.ts';
+import { type CodeOrigin, originAfter, relationOf, remoteName } from '../../model/code-origin.ts';
+import { ancestryOf, unignoredFiles } from '../../os/paths/checkout-files.ts';
 import type { CliContext } from '../context.ts';
+import { pauseBefore } from '../pause.ts';
 import { note } from '../remote/announce.ts';
 import type { Target } from './application.ts';
 import { orNull } from './or-null.ts';
 import { pathExistsSync } from '../../os/sync-files.ts';
 
+type Comparison = {
+  readonly own: CodeOrigin;
+  /** Where the application's code has come from, if that is certainly not this checkout. */
+  readonly otherPlace: string | null;
+  readonly isInDoubt: boolean;
+};
+
 /**
- * Refuses the first deployment from a repository that is unrelated to the application's, unless `-p` has named it.
+ * Refuses to deploy from an unrelated repository, or another part of a monorepo, unless `-p` has named the application.
  * Out: the checkout's origin, if the server has yet to learn it. Errors: CLI_OTHER_APPLICATION.
  */
 export async function checkOrigin(
   context: CliContext,
-  { name, nameSource, directory, link, server }: Target,
+  target: Target,
   { origin: known }: KnownCode,
 ): Promise<CodeOrigin | null> {
-  const isLinked = nameSource === 'link' && (server.source === 'link' || link?.server === server.name);
   if (known === undefined) return null;
+  const found = await compare(context, target, known);
+  if (found === null) return null;
+  const { name } = target;
+  if (found.otherPlace !== null)
+    throw new AppError({
+      code: 'CLI_OTHER_APPLICATION',
+      message: `${name} was deployed from ${found.otherPlace}; nothing was changed`,
+      hint:
+        `add -p with a new name for a second application, ` +
+        `or -p ${name} to give this code the domains, variables and data of ${name}`,
+    });
+  if (found.isInDoubt)
+    note(context, `warning: this replaces ${name}, whose code may have come from another repository`);
+  return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
+}
+
+/** Warns before any other change from such a checkout. It goes on, because settings may have a repository of their own. */
+export async function warnOfOtherOrigin(
+  context: CliContext,
+  target: Target,
+  { origin: known }: KnownCode,
+): Promise<void> {
+  if (known === undefined || isEmpty(known)) return;
+  const place = (await compare(context, target, known))?.otherPlace;
+  if (place == null) return;
+  note(
+    context,
+    `warning: this changes ${target.name}, which was deployed from ${place}; -p names the application that you mean`,
+  );
+  if (context.err.isTty) await pauseBefore(context, 'The change');
+}
+
+/** Compares the checkout with the application's origin. null: Git can't read it. */
+async function compare(
+  context: CliContext,
+  { nameSource, directory, link, server }: Target,
+  known: CodeOrigin,
+): Promise<Comparison | null> {
   const ancestry = await ancestryOf(directory, context.env).catch(orNull);
   if (ancestry === null) return null;
   const own = {
@@ -35,34 +74,34 @@ export async function checkOrigin(
     roots: ancestry.roots,
     dir: ancestry.prefix,
   };
+  const same = { own, otherPlace: null, isInDoubt: false };
+  if (nameSource === 'option' || isEmpty(known)) return same;
+  const relation = relationOf(known, own);
   // A link belongs to a path, which may hold another repository by now.
-  const isChosen = nameSource === 'option' || isDeepStrictEqual(known, unknownOrigin);
-  const relation = isChosen ? 'related' : relationOf(known, own);
   if (relation === 'unrelated')
-    throw new AppError({
-      code: 'CLI_OTHER_APPLICATION',
-      message:
-        `${name} was deployed from a repository that shares no remote ` +
-        `and no commit with this one; nothing was changed`,
-      hint:
-        `add -p with a new name for a second application, ` +
-        `or -p ${name} to give this code the domains, variables and data of ${name}`,
-    });
-  if (!isChosen && !isLinked && relation === 'related' && hasNeighbour(directory, own.dir, known.dir))
-    throw new AppError({
-      code: 'CLI_OTHER_APPLICATION',
-      message: `${name} was deployed from ${known.dir}, another directory of this repository; nothing was changed`,
-      hint: `add -p with a new name for a second application, or -p ${name} to replace ${name}`,
-    });
-  if (!isLinked && relation === 'unknown')
-    note(context, `warning: this replaces ${name}, whose code may have come from another repository`);
-  return isDeepStrictEqual(originAfter(known, own), known) ? null : own;
+    return { ...same, otherPlace: 'a repository that shares no remote and no commit with this one' };
+  if (nameSource === 'link' && (server.source === 'link' || link?.server === server.name)) return same;
+  if (relation === 'unknown') return { ...same, isInDoubt: true };
+  return (await hasNeighbour(context, directory, own.dir, known.dir))
+    ? { ...same, otherPlace: `${known.dir}, another directory of this repository` }
+    : same;
 }
 
-/** Whether the application's directory is still there, beside this one. If it is gone, it has only been moved. */
-function hasNeighbour(directory: string, own: string = '', known: string = ''): boolean {
+function isEmpty({ remotes, roots }: CodeOrigin): boolean {
+  return remotes.length + roots.length === 0;
+}
+
+/** Whether Git still tracks the application's directory, beside this one. A move may leave untracked files there. */
+async function hasNeighbour(
+  { env }: CliContext,
+  directory: string,
+  own: string = '',
+  known: string = '',
+): Promise<boolean> {
   if (own.startsWith(known) || known.startsWith(own)) return false;
-  return pathExistsSync(join(directory, relative(`/${own}`, `/${known}`)));
+  const neighbour = join(directory, relative(`/${own}`, `/${known}`));
+  const files = pathExistsSync(neighbour) ? await unignoredFiles(neighbour, env).catch(orNull) : null;
+  return files?.tracked.some((one) => pathExistsSync(join(neighbour, one))) === true;
 }
 
 /** Tells the server where deployed code has come from. The deployment has succeeded, so a failure only warns. */

@@ -1,5 +1,7 @@
 import { type Belonging, listBelongings, removeApplication } from '../../api/projects.ts';
 import { defineAppCommand } from '../application/app-command.ts';
+import { forShell } from '../application/hints.ts';
+import { nameTarget } from '../application/name-target.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import type { Definition, Parsed } from '../define-command.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
@@ -19,7 +21,7 @@ export const appRmCommand: Definition = defineAppCommand('app rm', run, {
 async function run({ args: [project = ''], options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   const all = await client.call(listBelongings, { project });
-  client.machine?.announce(project);
+  await nameTarget(context);
   await context.out.write(
     section(
       'Removed at once:',
@@ -40,6 +42,14 @@ async function run({ args: [project = ''], options }: Parsed, context: CliContex
     call: (signal) => client.events(removeApplication, { project }, signal),
   });
   await context.out.write(`Removed ${project}.\n`);
+  if (all.some((one) => one.isKept))
+    await context.err.write(
+      forShell(
+        context,
+        'To get it back within a week, run `flotilla deploy`, which says how to put its data back. ' +
+          'Added domains and databases have to be added again.\n',
+      ),
+    );
 }
 
 function section(title: string, some: readonly Belonging[]): string {

@@ -10,6 +10,13 @@ export function note({ err, messages }: Printing, message: string): void {
   void err.write(`${messages.isJson ? JSON.stringify({ info: true, message }) : plainLine(message)}\n`);
 }
 
+/** The application that a call changes: '' if it names none, and null if it changes nothing. */
+export function changedProject({ method, isQuery }: Operation, input: unknown): string | null {
+  if (method === 'GET' || isQuery === true || !isRecord(input)) return null;
+  const { dryRun, isDryRun } = recordIn(input, 'body') ?? {};
+  return dryRun === true || isDryRun === true ? null : textIn(input, 'project');
+}
+
 /** Wraps the client of another machine, so that it names that machine once, before its first change. */
 export function announcing(client: ApiClient, title: string, context: Printing): ApiClient {
   let isAnnounced = false;
@@ -17,10 +24,9 @@ export function announcing(client: ApiClient, title: string, context: Printing):
     if (!isAnnounced) note(context, project === '' ? `On ${title}` : `${project} on ${title}`);
     isAnnounced = true;
   };
-  const noted = <Input>({ method, isQuery }: Operation, input: Input): Input => {
-    if (method === 'GET' || isQuery === true || !isRecord(input)) return input;
-    const { dryRun, isDryRun } = recordIn(input, 'body') ?? {};
-    if (dryRun !== true && isDryRun !== true) announce(textIn(input, 'project'));
+  const noted = <Input>(operation: Operation, input: Input): Input => {
+    const project = changedProject(operation, input);
+    if (project !== null) announce(project);
     return input;
   };
   return {

@@ -1,9 +1,7 @@
 import type { ProjectBackup } from '../../../api/app-backups.ts';
 import { humanDuration } from '../../../base/units.ts';
-import { realClock } from '../../../os/real-clock.ts';
-import { type CliContext, ExitWith } from '../../context.ts';
-
-const pauseMs = 5_000;
+import type { CliContext } from '../../context.ts';
+import { pauseBefore } from '../../pause.ts';
 
 /** Shows what a restore will replace, and gives its user the time to press Ctrl-C. */
 export async function pauseBeforeRestore(
@@ -13,15 +11,10 @@ export async function pauseBeforeRestore(
 ): Promise<void> {
   const { machine } = await context.daemon();
   const age = humanDuration((context.nowMs() - backup.timeMs) / 1000).toLowerCase();
-  const pressed = new AbortController();
-  const unsubscribe = context.onInterrupt(() => pressed.abort());
   await context.err.write(
-    `${project} on ${machine?.title ?? 'this machine'} gets the data of backup ${backup.id}, from ${age} ago.\n` +
-      'The restore begins in five seconds; press Ctrl-C to cancel.\n',
+    `${project} on ${machine?.title ?? 'this machine'} gets the data of backup ${backup.id}, from ${age} ago.\n`,
   );
-  await realClock.sleep(pauseMs, pressed.signal).catch(() => undefined);
-  unsubscribe();
-  if (pressed.signal.aborted) throw new ExitWith(130);
+  await pauseBefore(context, 'The restore');
 }
 
 /** Finds the named backup, or else the newest complete one of this cluster. In: the backups, newest first. */

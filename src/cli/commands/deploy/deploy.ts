@@ -80,6 +80,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   await checkName(context, checkout, code);
   const origin = await checkOrigin(context, checkout, known);
   noteOptions(context, project, code);
+  context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const envFiles = textList(options['envFile']);
   if (options['dryRun'] === true)
