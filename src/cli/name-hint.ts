@@ -1,6 +1,9 @@
 import { listServices } from '../api/services.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { isStandalone } from '../model/standalone.ts';
+import { shellWord } from '../base/shell-word.ts';
+import { findLink } from './application/links.ts';
+import { followLink } from './application/server.ts';
 import type { CliContext } from './context.ts';
 
 /** The commands for containers or images that `compose` has, too, and its word for each. */
@@ -12,11 +15,20 @@ const composeVerbs: Readonly<Record<string, string>> = {
   ),
   rm: 'down',
 };
+/** The names under which these commands of `compose` follow the link of a checkout. */
+const everydayNames: Readonly<Record<string, string>> = {
+  exec: 'exec',
+  history: 'app history',
+  logs: 'logs',
+  restart: 'restart',
+  start: 'app start',
+  stop: 'app stop',
+};
 const needService: readonly string[] = ['exec', 'attach', 'port', 'wait'];
 
 /**
  * If an application or a service was named instead of a container or an image, the error gets a hint with the
- * `compose` command for it. `words`: those of the command line that may be the name.
+ * command for it. `words`: those of the command line that may be the name.
  */
 export async function withNameHint(
   error: unknown,
@@ -24,6 +36,7 @@ export async function withNameHint(
   words: readonly string[],
 ): Promise<unknown> {
   const { commandName = '' } = context;
+  if (commandName === 'port-forward') return withForwardHint(error, context, words);
   const verb = Object.hasOwn(composeVerbs, commandName) ? composeVerbs[commandName] : undefined;
   const isMissing =
     isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND') || isAppError(error, 'DAEMON_IMAGE_NOT_FOUND');
@@ -41,10 +54,31 @@ export async function withNameHint(
     if (ofApplication === undefined && isOtherMeant(projectName)) continue;
     const isWhole = ofApplication === undefined ? verb === 'history' : !needService.includes(verb);
     const what = ofApplication === undefined ? `a service of ${projectName}` : 'an application';
-    const command = `flotilla compose -p ${projectName} ${verb}${isWhole ? '' : ` ${serviceName}`}`;
+    const command = `flotilla ${wordsFor(verb, projectName)}${isWhole ? '' : ` ${serviceName}`}`;
     return new AppError({ ...error.toJSON(), hint: `${name} is ${what}: ${command}` });
   }
   return error;
+}
+
+function wordsFor(verb: string, project: string): string {
+  const name = everydayNames[verb];
+  return name === undefined ? `compose -p ${project} ${verb}` : `${name} -p ${project}`;
+}
+
+/** `port-forward` doesn't follow the link, so it finds no service of a linked checkout. */
+function withForwardHint(error: unknown, context: CliContext, words: readonly string[]): unknown {
+  if (!isAppError(error)) return error;
+  const lacksPort = error.code === 'CLI_USAGE' && words.length === 1;
+  const isMissing = ['DAEMON_CONTAINER_NOT_FOUND', 'CLI_DAEMON_NOT_STARTED'].includes(error.code);
+  const application = lacksPort || isMissing ? findLink(context)?.application : null;
+  if (application == null) return error;
+  // The hint is for the linked server, and not for the machine that has answered.
+  followLink(context);
+  const rest = [...words.map(shellWord), ...(lacksPort ? ['PORT'] : [])].join(' ');
+  return new AppError({
+    ...error.toJSON(),
+    hint: `for a service of ${application}: flotilla app port-forward ${rest}`,
+  });
 }
 
 /** Lists the services of all applications for a hint, or none if the daemon refuses. */

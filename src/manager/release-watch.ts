@@ -47,7 +47,7 @@ export function refuseIfEnded(revision: RevisionObject | undefined): void {
   throw failed({
     code: 'CLUSTER_UPDATE_FAILED',
     message: `an update of ${revision.projectName} has failed, and another command has taken over since`,
-    hint: `flotilla compose -p ${revision.projectName} history`,
+    hint: `flotilla app history -p ${revision.projectName}`,
   });
 }
 
@@ -55,7 +55,7 @@ function overruled(projectName: string): AppError {
   return new AppError({
     code: 'CLUSTER_OVERRULED',
     message: `another command has deployed, rolled back or stopped ${projectName} in the meantime`,
-    hint: `flotilla compose -p ${projectName} history`,
+    hint: `flotilla app history -p ${projectName}`,
   });
 }
 

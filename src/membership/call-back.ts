@@ -43,7 +43,7 @@ export async function callBack(
       ? `run the same command with --advertise-addr ${addressText(seen)}`
       : `open port ${own.port} of this machine (with ufw: sudo ufw allow ${own.port})` +
         (isElsewhere ? `, let the router at ${seen.host} forward that port to it,` : '') +
-        ' and try again; a worker needs no open TCP port: flotilla swarm join-token worker',
+        ' and try again; a worker needs no open TCP port: flotilla swarm join-token worker on a manager',
   });
 }
 

@@ -43,6 +43,6 @@ export function besideOlderManagers(hostname: string): AppError {
       "the addresses of a manager can't be changed while another manager runs a version before 0.4",
     hint:
       `on another manager: flotilla node demote ${hostname}; then run this command again, ` +
-      `and flotilla node promote ${hostname}`,
+      `and on that manager: flotilla node promote ${hostname}`,
   });
 }

@@ -31,7 +31,10 @@ export function ownerText({ projectName, serviceName }: Owner): string {
 
 /** For hints: the command that stops another user's container. */
 export function endCommand({ projectName, serviceName }: Owner, verb: 'stop' | 'down'): string {
-  if (!isStandalone(projectName)) return `flotilla compose -p ${projectName} ${verb} ${serviceName}`;
+  if (!isStandalone(projectName))
+    return verb === 'stop'
+      ? `flotilla app stop -p ${projectName} ${serviceName}`
+      : `flotilla compose -p ${projectName} down ${serviceName}`;
   return verb === 'stop' ? `flotilla stop ${serviceName}` : `flotilla rm -f ${serviceName}`;
 }
 

@@ -83,12 +83,22 @@ test.for([
   'systemctl restart flotilla and wait',
   'the command "flotilla status" has failed',
   'flotilla context ls',
+  'on another manager: flotilla node demote a, then flotilla node promote a',
+  'on node2.example.com, run `flotilla volume ls`',
+  'see `flotilla volume ls` on the node of that copy',
+  'run `flotilla swarm join-token worker` there',
+  'the command "sleep 1; flotilla status" has failed',
 ])('"%s" stays as it is', async (hint) => {
   expect((await type('flotilla --context staging status', { hint })).hint).toBe(hint);
 });
 
 test.for([
   ['flotilla env ls', 'flotilla deploy --port 80', 'flotilla deploy --port 80'],
+  [
+    'flotilla env ls',
+    'on that node: flotilla ps; then flotilla ps',
+    'on that node: flotilla ps; then flotilla --context prod ps',
+  ],
   ['flotilla env ls blog', 'flotilla deploy --port 80', 'flotilla deploy -p blog --port 80'],
   ['flotilla env ls', 'see `flotilla compose ps`', 'see `flotilla --context prod compose -p shop ps`'],
   [

@@ -8,11 +8,11 @@ const services = [{ projectName: 'shop', serviceName: 'web' }];
 const daemon = async () => ({ call: async ({ path }) => (path === '/v1/services' ? services : []) });
 
 test.for([
-  ['logs', ['-f', 'web'], 'web is a service of shop: flotilla compose -p shop logs web'],
-  ['logs', ['shop'], 'shop is an application: flotilla compose -p shop logs'],
-  ['restart', ['shop'], 'shop is an application: flotilla compose -p shop restart'],
-  ['exec', ['shop', 'sh'], 'shop is an application: flotilla compose -p shop exec web'],
-  ['history', ['web'], 'web is a service of shop: flotilla compose -p shop history'],
+  ['logs', ['-f', 'web'], 'web is a service of shop: flotilla logs -p shop web'],
+  ['logs', ['shop'], 'shop is an application: flotilla logs -p shop'],
+  ['restart', ['shop'], 'shop is an application: flotilla restart -p shop'],
+  ['exec', ['shop', 'sh'], 'shop is an application: flotilla exec -p shop web'],
+  ['history', ['web'], 'web is a service of shop: flotilla app history -p shop'],
   ['logs', ['other'], undefined],
   ['rename', ['shop'], undefined],
 ] as const)('%s %j gets the hint %s', async ([commandName, words, hint]) => {

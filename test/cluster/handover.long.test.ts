@@ -161,7 +161,7 @@ test.for([
     const world = worldWith({ db });
     const decision = world.up(deployment({ db: { ...db, ...fields } }, { name: 'store' }));
     expect(decision.isRefused).toBe(isRefused);
-    if (isRefused) expect(decision.diagnostics[0].hint).toContain('flotilla compose -p shop stop db');
+    if (isRefused) expect(decision.diagnostics[0].hint).toContain('flotilla app stop -p shop db');
   },
 );
 

@@ -40,14 +40,14 @@ describe('the advice for a lost member', () => {
       /volume rm shop_data-2 && flotilla volume restore shop_data-2 --load/,
     ],
     ['no backup', { 'x-backup': false }, /`flotilla node rm --force node2`, which gives up/],
-    ['one name on all nodes', { name: 'shop_data' }, /-p shop-rescue restore --from shop/],
+    ['one name on all nodes', { name: 'shop_data' }, /restore -p shop-rescue --from shop/],
     ['copies', replicated, /add a node for its replicas, and run `flotilla node rm node2`$/],
   ])('with %s neither stops nor restores the others', ([, volume, expected]) => {
     const world = withSchedule(volume);
     const nodeId = world.lose(2);
     const { text } = lossAdvice(world.view, get(world.view, 'node', nodeId));
     expect(text).toMatch(expected);
-    expect(text).not.toMatch(/-p shop restore|scale/);
+    expect(text).not.toMatch(/restore -p shop(?!-)|scale/);
   });
 
   test('is a restore once all members are lost', () => {

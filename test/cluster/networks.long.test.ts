@@ -137,7 +137,7 @@ describe('networks', () => {
       {
         code: 'CLUSTER_PORT_IN_USE',
         message: 'port 8080/tcp is published by service web of application shop',
-        hint: expect.stringContaining('flotilla compose -p shop stop web'),
+        hint: expect.stringContaining('flotilla app stop -p shop web'),
         path: 'services.web.ports[0]',
       },
     ]);

@@ -69,7 +69,7 @@ test('the successor of a removed node is named until it has a DNS record', () =>
   expect(fixes(addresses)).toEqual([]);
   world.join('node4');
   expect(fixes(addresses)).toEqual([
-    expect.stringContaining('ingress dns keep shop.test --address node4=IP'),
+    expect.stringContaining('domain dns keep shop.test --address node4=IP'),
   ]);
   expect(fixes(addresses.slice(0, 2))).toEqual([]);
 });

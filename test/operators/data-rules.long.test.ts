@@ -122,7 +122,7 @@ test('the schedule of an application keeps its volumes from prune, and is named 
   await world.pass(10_000);
   expect(await run('why app_db')).toContain(
     'flotilla service scale app_db=0 && flotilla node rm --force n2 && ' +
-      'flotilla compose -p app restore && flotilla service scale app_db=1',
+      'flotilla backup restore -p app && flotilla service scale app_db=1',
   );
 });
 

@@ -189,7 +189,7 @@ export const recoveryCases = wikiCases({
     operator.oracle.giveUp(() => true);
     await run(`node rm --force ${node}`, /Services wait for \/srv\/pgdata/);
     await world.pass(5_000);
-    await run('why wiki_pg', /compose -p wiki restore; or.*--forget-data \/srv\/pgdata self/);
+    await run('why wiki_pg', /backup restore -p wiki; or.*--forget-data \/srv\/pgdata self/);
     await run('node update --forget-data /srv/pgdata self');
     await world.pass(10_000);
     await run('compose -p wiki ps', /Up /);

@@ -74,6 +74,10 @@ function sentenceWithoutOthers(sentence: string, scope: Scope): string {
     isOther(name) ? text : all;
   return sentence
     .replace(/flotilla compose -p ([\w-]+) \w+(?: [\w.-]*\w)?/g, replacing(isProject, 'ask an admin'))
+    .replace(
+      /flotilla (?:app \w+|backup \w+|logs|restart) -p ([\w-]+)(?: [\w.-]*\w)?/g,
+      replacing(isProject, 'ask an admin'),
+    )
     .replace(/flotilla (?:stop|rm -f) ([\w.-]*\w)/g, replacing(isContainer, 'ask an admin'))
     .replace(
       /(?:\bthe )?(?:service \S+ of )?application ([\w-]+)/g,

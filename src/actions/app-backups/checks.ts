@@ -89,7 +89,7 @@ export async function warnOfMissingPaths(
       warn(
         command,
         `neither the backup nor ${command.nodeOf(nodeId).hostname} has ${name}, so containers get an empty directory ` +
-          `(put the files back, and run: flotilla compose -p ${project.name} restart)`,
+          `(put the files back, and run: flotilla restart -p ${project.name})`,
       );
   }
 }

@@ -70,7 +70,7 @@ export async function chooseBackup(
       `backup ${snapshotText(last.snapshot)} is newer, but partial ` +
         `(to restore that one: --snapshot ${last.snapshot.id.slice(0, 8)})`,
     );
-  const hint = `flotilla compose -p ${from} backups`;
+  const hint = `flotilla backup snapshots -p ${from}`;
   if (found === null)
     throw backupFailure(
       `the repository has no backup ${id === undefined ? '' : `${id} `}of ${from}`,

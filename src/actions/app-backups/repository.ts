@@ -54,6 +54,12 @@ export function archiveOf(
   const place = given['RESTIC_REPOSITORY'] ?? '';
   const scheduled =
     place === '' ? applicationScheduleOf(context.queries.view(), project)?.source.repository : undefined;
+  if (place === '' && scheduled === undefined && isLimited(user))
+    throw backupFailure(
+      `${project} has no backup schedule, and only an admin may use the server's storages without one`,
+      `ask an admin to run this command, or to schedule backups: flotilla backup schedule ${project} -p ${project}`,
+      { flag: '--repo' },
+    );
   const variables =
     place === '' ? (scheduled ?? defaultRepository(context.queries, user) ?? given) : given;
   checkInput({ repository: variables });

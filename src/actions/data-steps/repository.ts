@@ -34,7 +34,6 @@ export function checkInput({
     throw backupFailure(
       'no repository was given',
       'use --storage or --repo, or set RESTIC_REPOSITORY; ' +
-        "a deployer only gets the storage of the application's backup schedule, which an admin sets up; " +
         'to add a storage: flotilla backup storage add NAME --repo REPOSITORY --init',
       {
         flag: '--repo',

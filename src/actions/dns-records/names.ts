@@ -112,7 +112,7 @@ export function forget(
       throw new AppError({
         code: 'INGRESS_DNS_NOT_KEPT',
         message: `the records of ${name} are not kept`,
-        hint: 'flotilla ingress dns ls',
+        hint: 'flotilla domain dns ls',
       });
     table.remove(keptNames, name);
     return { listed: kept.listed };

@@ -49,7 +49,7 @@ export async function describeStatus(
         applicationScheduleOf(queries.view(), project) === undefined
           ? 'flotilla status lists all applications'
           : 'flotilla volume kept lists its removed volumes; ' +
-            `for its last backup: flotilla compose -p ${project} restore`,
+            `for its last backup: flotilla backup restore -p ${project}`,
     });
   const ports = (proxies.find((one) => one.node.id === nodeId) ?? proxies[0])?.report;
   const hasQuorum = !problems.some((one) => one.kind === 'no-quorum');

@@ -51,7 +51,7 @@ export async function unrestoredFiles(
   if (differing.length > 0)
     messages.push(
       `the containers mount files in ${asked.workingDir} that differ from those of this revision: ` +
-        `${names(differing)} (put them back, and run: flotilla compose -p ${project} restart)`,
+        `${names(differing)} (put them back, and run: flotilla restart -p ${project})`,
     );
   return {
     warnings: messages.map((message) => ({ kind: 'warning', code: 'CLUSTER_ROLLBACK_RISK', message })),

@@ -106,7 +106,7 @@ function timeoutError({
   return new AppError({
     code: 'DAEMON_TIMEOUT',
     message: `application not ${goal} after ${timeoutMs / 1000}s${why}`,
-    hint: `see flotilla compose -p ${projectName} logs; startup continues in the background`,
+    hint: `see flotilla logs -p ${projectName}; startup continues in the background`,
   });
 }
 

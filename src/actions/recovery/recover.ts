@@ -122,7 +122,7 @@ async function giveUp(command: Command, nodes: readonly NodeObject[]): Promise<v
       warn(
         command,
         `${projectName} is stopped, because not all its data can be restored ` +
-          `(to start it without that data: flotilla compose -p ${projectName} start)`,
+          `(to start it without that data: flotilla app start -p ${projectName})`,
       );
   }
   for (const { id, hostname } of nodes) {

@@ -15,23 +15,48 @@ type Shell = Pick<
 const commandStart =
   /(?<=^|[\s`(])(?<!(?:\s--?\w[\w-]*|sudo|ssh \S+) )flotilla ([a-z-]+)(?=(?: ([\w-]+))?)/g;
 
+const someMachine = '(?:a|another|each|that|the) (?:machine|manager|node|server)';
+const placeBefore = new RegExp(
+  `\\bon ${someMachine}[:,] |^(?:\\s*(?:hint|warning): )?on \\S+[:,] `,
+  'i',
+);
+const placeAfter = new RegExp(`^[^:,]* on ${someMachine}\\b|^[^\`]*\` there\\b`);
+const clauseEnd = /[;.] |\n/;
+
+/**
+ * Whether the command at an offset is inside of double quotes, where advice cites a user, or is for another machine.
+ * Advice arrives as text, also from older servers, so this is a convention, which test/tidy/hints.test.ts checks. The
+ * command's clause names its place: "on that node: COMMAND", "on HOST, COMMAND", "COMMAND on a manager" or
+ * "`COMMAND` there".
+ */
+function isForElsewhere(advice: string, offset: number): boolean {
+  const line = advice.slice(advice.lastIndexOf('\n', offset) + 1, offset);
+  const [rest = ''] = advice.slice(offset).split(clauseEnd, 1);
+  const isQuoted = line.split('"').length % 2 === 0 && advice.includes('"', offset);
+  return isQuoted || placeBefore.test(line.split(clauseEnd).at(-1) ?? '') || placeAfter.test(rest);
+}
+
 /**
  * Adds to the commands in a piece of advice what they need in the user's shell to reach the same server and
  * application as the running command. Never pass it a user's own text, such as a log.
  */
 export function forShell(shell: Shell, advice: string): string {
-  return advice.replace(commandStart, (start: string, name: string, verb: string | undefined) => {
-    const reach = reachOf(name, verb);
-    if (shell.commandNames?.includes(name) !== true || reach === 'machine' || verb === '--help')
-      return start;
-    return [
-      'flotilla',
-      ...(shell.typed?.config ? ['--config', shellWord(shell.typed.config)] : []),
-      ...serverOption(shell, reach === 'names' && verb === '-p' ? 'link' : reach),
-      name,
-      ...applicationOption(shell, name, verb),
-    ].join(' ');
-  });
+  return advice.replace(
+    commandStart,
+    (start: string, name: string, verb: string | undefined, offset: number) => {
+      if (isForElsewhere(advice, offset)) return start;
+      const reach = reachOf(name, verb);
+      if (shell.commandNames?.includes(name) !== true || reach === 'machine' || verb === '--help')
+        return start;
+      return [
+        'flotilla',
+        ...(shell.typed?.config ? ['--config', shellWord(shell.typed.config)] : []),
+        ...serverOption(shell, reach === 'names' && verb === '-p' ? 'link' : reach),
+        name,
+        ...applicationOption(shell, name, verb),
+      ].join(' ');
+    },
+  );
 }
 
 /** The same for the hint of an error. */

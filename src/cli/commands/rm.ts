@@ -30,8 +30,8 @@ async function runRm({ args: names, options }: Parsed, context: CliContext): Pro
         context,
         `${name} was removed, but service ${serviceName} of application ${projectName} still needs it, ` +
           'and a new one is created.\n' +
-          `  to stop it for good: flotilla compose -p ${projectName} stop ${serviceName}, ` +
-          `or down ${serviceName}\n`,
+          `  to stop it for good: flotilla app stop -p ${projectName} ${serviceName}, ` +
+          `or flotilla compose -p ${projectName} down ${serviceName}\n`,
       ),
     );
   };

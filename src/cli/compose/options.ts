@@ -105,6 +105,6 @@ function yearlessMsOf(date: string, nowMs: number): number | null {
 export function revisionArgument(given: string | undefined): number | undefined {
   const revision = given === undefined ? undefined : Number(given);
   if (revision !== undefined && (!Number.isSafeInteger(revision) || revision < 1))
-    throw usage(`a revision is a number of \`flotilla compose history\`, not "${given ?? ''}"`);
+    throw usage(`a revision is a number of \`flotilla app history\`, not "${given ?? ''}"`);
   return revision;
 }

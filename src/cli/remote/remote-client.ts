@@ -1,5 +1,7 @@
 import { createClient } from '../../api/client.ts';
-import type { HttpTransport } from '../../wire/http-client.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import { type HttpTransport, lostChangeHint } from '../../wire/http-client.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { announcing, note } from './announce.ts';
 import { asUser } from './as-user.ts';
@@ -48,7 +50,7 @@ async function open(
   const known = context.managers?.mayFallBack === true ? managersOf(env, name) : null;
   const send =
     known === null
-      ? usual.send
+      ? namingOthers(usual.send, () => otherManagerHint(env, remote, name))
       : fallingBack(
           {
             clusterId: known.clusterId,
@@ -65,6 +67,37 @@ async function open(
   return announcing({ ...createClient(send), remoteHost: host }, title, context);
 }
 
+/** Adds the way to another manager to the error about a server that can't be reached. */
+function namingOthers(send: HttpTransport, hintOf: () => string | null): HttpTransport {
+  return (request) =>
+    send(request).catch((error: unknown) => {
+      if (!isAppError(error, 'CLI_REMOTE') || error.hint === lostChangeHint) throw error;
+      const other = hintOf();
+      if (other === null) throw error;
+      throw new AppError({
+        ...error.toJSON(),
+        hint: `${other}; otherwise, ${error.hint}`,
+        cause: error,
+      });
+    });
+}
+
+function otherManagerHint(env: Context['env'], remote: Remote, name: string): string | null {
+  const known = name === defaultContext ? null : managersOf(env, name);
+  if (known === null || known.addresses.length === 0) return null;
+  if (!isSsh(remote.address))
+    return `to use another manager, create a context for ${known.addresses.join(' or ')}`;
+  const options = [
+    ...otherContexts(env, remote, known).map((one) => `--context ${shellWord(one.name)}`),
+    ...known.addresses.map((ip) => {
+      const url = new URL(remote.address);
+      url.hostname = ip.includes(':') ? `[${ip}]` : ip;
+      return `--host ${shellWord(url.href)}`;
+    }),
+  ];
+  return `to use another manager, put ${options.join(' or ')} before the command's name`;
+}
+
 /** Has a context learn its other managers once its own server has answered. */
 function learning(route: Route, name: string, { env, managers }: Context): Route {
   if (managers === undefined || name === defaultContext) return route;
@@ -76,17 +109,27 @@ function learning(route: Route, name: string, { env, managers }: Context): Route
   return { ...route, send };
 }
 
-/** The user's other contexts for the cluster come first, because the managers' own addresses may be private. */
-function standIns(env: Context['env'], remote: Remote, { clusterId, addresses }: Managers): Remote[] {
-  const contexts = storedContexts(env).filter(
+function otherContexts(
+  env: Context['env'],
+  remote: Remote,
+  { clusterId }: Managers,
+): ReturnType<typeof storedContexts> {
+  return storedContexts(env).filter(
     ({ name, host }) =>
       [host, remote.address].every(isSsh) &&
       host !== remote.address &&
       managersOf(env, name)?.clusterId === clusterId,
   );
+}
+
+/** The user's other contexts for the cluster come first, because the managers' own addresses may be private. */
+function standIns(env: Context['env'], remote: Remote, known: Managers): Remote[] {
   return [
-    ...contexts.map(({ name, host }) => ({ address: host, origin: `context ${name}` })),
-    ...addresses.map((via) => ({ ...remote, via })),
+    ...otherContexts(env, remote, known).map(({ name, host }) => ({
+      address: host,
+      origin: `context ${name}`,
+    })),
+    ...known.addresses.map((via) => ({ ...remote, via })),
   ];
 }
 

@@ -69,7 +69,7 @@ export function unreachableHint(code: string, { hostname, origin }: URL): string
     return `the name ${hostname} does not resolve: check its spelling, its DNS records, and this machine's DNS server`;
   if (/CERT|SIGNATURE|ISSUER/.test(code))
     return (
-      "use a name in its certificate, and trust its CA; `flotilla ingress root` on the server prints Flotilla's own. " +
+      "use a name in its certificate, and trust its CA; `flotilla domain root` on the server prints Flotilla's own. " +
       `Then: flotilla context create NAME --docker host=${origin},ca=FILE, or the same with \`context update\``
     );
   return (

@@ -168,7 +168,7 @@ export function chosenRevision(view: View, projectName: string, number: number |
       number === null
         ? `${projectName} has no revision before ${last.number}`
         : `${projectName} has no revision ${number}`,
-    hint: 'flotilla compose history lists them',
+    hint: `flotilla app history -p ${projectName} lists them`,
   });
 }
 

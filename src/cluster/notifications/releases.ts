@@ -77,7 +77,7 @@ function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
     ...notice,
     text: `${notice.text}: ${shorten(cause, causeLengthMax)}`,
     ...(output.length === 0 ? {} : { output }),
-    fix: `correct what \`flotilla compose -p ${projectName} history ${number}\` shows, and deploy again`,
+    fix: `correct what \`flotilla app history -p ${projectName} ${number}\` shows, and deploy again`,
   };
 }
 

@@ -23,7 +23,7 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
         detail: failure.message,
         fix:
           `${failure.hint ?? 'check the provider'}; ` +
-          `for new credentials: flotilla ingress dns keep ${name} --credentials FILE`,
+          `for new credentials: flotilla domain dns keep ${name} --credentials FILE`,
       };
     yield* missingRecord(view, name, value);
     // If no address serves, the routes have problems of their own, or there are none.
@@ -40,7 +40,7 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
         cause: `${node.hostname} is up, but does not serve ${name} at ${address.ip}`,
         fix:
           `check its firewall and its proxy with \`curl -i http://${host}${healthPath}\`; if it has another address: ` +
-          `flotilla ingress dns keep ${name} --address ${node.hostname}=IP`,
+          `flotilla domain dns keep ${name} --address ${node.hostname}=IP`,
       };
     }
   }
@@ -53,7 +53,7 @@ function* missingRecord(view: View, name: string, { addresses }: KeptName): Iter
   const owners = addresses.flatMap((one) => nodeOfAddress(nodes, one) ?? []);
   const newcomer = nodes.find((node) => owners.every((one) => one.createdMs < node.createdMs));
   if (removed?.node == null || newcomer === undefined) return;
-  const command = `flotilla ingress dns keep ${name}`;
+  const command = `flotilla domain dns keep ${name}`;
   yield {
     kind: 'dns-records',
     key: 'missing',

@@ -182,7 +182,7 @@ export function* failedProxies({ proxyErrors }: Facts): Iterable<Finding> {
       subject: { type: 'node', name: node },
       cause: `the proxy of ${node} does not serve the routes`,
       detail: errors.map((one) => one.message).join('; '),
-      fix: errors[0]?.hint ?? '`flotilla ingress ls`',
+      fix: errors[0]?.hint ?? '`flotilla domain ls`',
     };
 }
 

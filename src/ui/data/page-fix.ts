@@ -20,7 +20,7 @@ function viewOf(command: string, application: string): FixPart | undefined {
     [/^job logs /, 'the last run of the job', `${application}/jobs`],
     [/^why /, 'the page of the application', application],
     [/^backup history /, 'the page Backups', '/backups'],
-    [/^ingress ls$/, 'the page Routes', '/routes'],
+    [/^(?:domain|ingress) ls$/, 'the page Routes', '/routes'],
   ];
   const [, text, path] = views.find(([pattern]) => pattern.test(command)) ?? [];
   return text === undefined || path === undefined ? undefined : { text, path };

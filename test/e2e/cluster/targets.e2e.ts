@@ -93,6 +93,29 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     expect(await sh('store', `git checkout -q .; ${state}`)).toBe(before);
   });
 
+  test('a dry run shows a generated file, and what would change in it', async () => {
+    write({ 'plain/Dockerfile': 'FROM busybox\nEXPOSE 80\nSTOPSIGNAL KILL\nCMD httpd -f' });
+    expect(await sh('plain', 'flotilla --context prod deploy --dry-run')).toMatch(
+      /services:.*would be new/s,
+    );
+    await sh('plain', 'flotilla --context prod deploy --trial 0');
+    expect(await sh('plain', 'flotilla deploy --dry-run --port 81')).toMatch(/The plan for .*web.*81/s);
+    await sh('plain', 'flotilla deploy --dry-run --with postgres');
+    await sh('plain', 'flotilla override show', 1);
+    expect(await sh('plain', 'flotilla app rm -f')).toContain('Remembered options');
+  });
+
+  test('a change names its machine and the remembered options', async () => {
+    for (const line of ['env set B=1', 'app scale db=1'])
+      expect(await sh('store', `flotilla ${line}`)).toMatch(/^store on prod\nRemembered.*--trial 0s\n/);
+    expect(await sh('.', 'cp -r store moved; cd moved; flotilla env set B=1')).toMatch(
+      /^store on this machine/,
+    );
+    expect(await sh('store', 'flotilla port-forward db 80', 1)).toContain(
+      'flotilla app port-forward db 80',
+    );
+  });
+
   test("a service comes before another application's container, and before the laptop's", async () => {
     await sh('wiki', 'flotilla --context prod deploy; flotilla compose up -d');
     expect(await who()).toBe('store\n');
@@ -132,6 +155,10 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     expect(await sh('stranger', `${repository('other')}; flotilla --context prod deploy`, 1)).toContain(
       'CLI_OTHER_APPLICATION',
     );
+    expect(await sh('stranger', 'flotilla --context prod env set B=2')).toContain('shares no remote');
+    expect(await sh('stranger', 'flotilla --context prod env set -p store B=2')).not.toContain(
+      'warning',
+    );
     await sh('stranger', 'flotilla --context prod deploy -p store');
     expect(await sh('store', 'flotilla deploy', 1)).toContain('CLI_OTHER_APPLICATION');
     await sh('store', 'flotilla deploy -p store');
@@ -141,7 +168,10 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     write({ 'mono/a/api/compose.yaml': compose('api'), 'mono/b/api/compose.yaml': compose('api') });
     await sh('mono', `${repository('mono')}; cd a/api; flotilla --context prod deploy`);
     expect(await sh('mono/b/api', 'flotilla --context prod deploy', 1)).toContain('deployed from a/api');
-    await sh('mono', 'git mv a c; cd c/api; flotilla --context prod deploy');
+    await sh(
+      'mono',
+      'git mv a c; mkdir -p a/api; touch a/api/left; cd c/api; flotilla --context prod deploy',
+    );
   });
 
   test("a worktree's deployment to the laptop ends with the command for its repository's server", async () => {
@@ -192,6 +222,9 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     await expect
       .poll(() => sh('store', 'flotilla env set A=3'), { timeout: 60_000 })
       .toContain('another manager');
+    const option = `--host ssh://${servers[2].address}`;
+    expect(await sh('store', 'flotilla exec -p store db true', 4)).toContain(option);
+    await sh('store', `flotilla ${option} env ls`);
     for (const line of ['--context prod ps', '--host ssh://prod status'])
       await sh('store', `flotilla ${line}`, 4);
   });

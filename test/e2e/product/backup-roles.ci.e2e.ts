@@ -60,7 +60,7 @@ test('a deployer only reaches its own application and permitted places', async (
   await world.ok(['backup', 'rm', 'nightly']);
   world.setEnv('RESTIC_REPOSITORY', undefined);
   expect((await world.ok([...shop, 'backups'])).stdout).toContain('nightly');
-  expect(await refusal(...shop, 'backups')).toContain('no repository was given');
+  expect(await refusal(...shop, 'backups')).toContain('shop has no backup schedule');
   await world.ok(['backup', 'schedule', 'plain', '-p', 'shop']);
   const listed = (await world.ok(['backup', 'ls'])).stdout;
   for (const text of ['0 3 * * *', repository]) expect(listed).toContain(text);

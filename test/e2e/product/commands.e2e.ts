@@ -374,7 +374,7 @@ describe('images', () => {
     expect(replaced.stderr).toContain(
       'service one of application wanted still needs it, and a new one is created',
     );
-    expect(replaced.stderr).toContain('flotilla compose -p wanted stop one');
+    expect(replaced.stderr).toContain('flotilla app stop -p wanted one');
     expect(readdirSync(join(world.dir, 'root/engine/volumes'))).not.toContain(volumes[0]);
 
     await eventually(

@@ -171,7 +171,7 @@ test(
     expect(await outputOf('inspect', '-f', '{{.Name}} {{.DesiredState}}', task)).toBe(
       'solo.1 running\n',
     );
-    expect((await world.run(['logs', 'solo'])).stderr).toContain('flotilla compose -p solo logs');
+    expect((await world.run(['logs', 'solo'])).stderr).toContain('flotilla logs -p solo');
     await outputOf('service', 'rm', 'solo');
   },
 );

@@ -59,7 +59,7 @@ test('a renamed PostgreSQL is refused beside its orphan, and keeps all rows when
   for (const line of ['start postgres', 'run --rm -T postgres', '-p other up -d'])
     expect(await run(`compose ${line}`), line).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/second database server[^]*compose -p vendor stop db/),
+      stderr: expect.stringMatching(/second database server[^]*app stop -p vendor db/),
     });
 }, 300_000);
 

@@ -59,7 +59,7 @@ export function waysOut(view: View, service: ServiceObject): string[] {
     return [`to move its data to a node where it can run: flotilla volume move ${name} NODE`];
   }
   return [
-    `to run it on another node, scale it to 0, copy ${path.name} there unless that node has files in it, then: ` +
+    `to move it to another node, scale it to 0, copy ${path.name} there unless that node has files in it, then: ` +
       `flotilla node update --forget-data ${path.name} ${path.hostname}`,
   ];
 }

@@ -82,7 +82,7 @@ export function lostDataTies(view: View, service: ServiceObject, slot: number): 
   const { projectName } = service;
   const { kind, name, serviceName } = mark;
   const data: NodeData = { kind, name, services: [serviceLabel(view, { projectName, serviceName })] };
-  const restore = restoreCommandOf(view, data) ?? `flotilla compose -p ${projectName} restore`;
+  const restore = restoreCommandOf(view, data) ?? `flotilla backup restore -p ${projectName}`;
   const reason =
     `its data in ${textOf(mark)} was lost with its node; restore it: ${restore}; ` +
     `or, to start without that backup: flotilla node update --forget-data ${shellWord(name)} self`;

@@ -278,7 +278,7 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
   ];
   // Whoever has begun a restore of the application wants the older data.
   if (newer.length === 0 || recordOf(view, restoreRecords, projectName) !== null)
-    return { ...rescue, command: `flotilla compose -p ${projectName} restore` };
+    return { ...rescue, command: `flotilla backup restore -p ${projectName}` };
   const { kind, name } = data;
   const [load] = users.flatMap((one) => loadHintOf(declarationOf(view, one, name)) ?? []);
   if (
@@ -304,7 +304,7 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
     };
   }
   const command =
-    `flotilla compose -p ${projectName}-rescue restore --from ${projectName}, and copy the lost files from ` +
+    `flotilla backup restore -p ${projectName}-rescue --from ${projectName}, and copy the lost files from ` +
     `that application (a restore of ${projectName} itself would put older data into ${newer.join(', ')})`;
   return { ...rescue, command, isByHand: true };
 }

@@ -194,7 +194,7 @@ function refusal(view: View, { service, place }: Server, { service: other }: Ser
   const isContainer = other.run !== undefined || isStandalone(other.projectName);
   const stop = isContainer
     ? `flotilla stop ${containerName}`
-    : `flotilla compose -p ${other.projectName} stop ${other.name}`;
+    : `flotilla app stop -p ${other.projectName} ${other.name}`;
   return problem({
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:

@@ -171,5 +171,5 @@ const situations: Readonly<Record<Reason, string>> = {
 function hintFor(reason: Reason, { name, projectName }: ServiceObject): string {
   if (reason === 'orphan')
     return `to remove ${name} first, run the command again with --remove-orphans (stack deploy: --prune)`;
-  return `update ${name} in the same command, or stop it first: flotilla compose -p ${projectName} stop ${name}`;
+  return `update ${name} in the same command, or stop it first: flotilla app stop -p ${projectName} ${name}`;
 }

@@ -122,7 +122,7 @@ function newPathTie(
       return pathTie(view, source, [{ nodeId: projectNodeId }]);
     const reason =
       `its files in ${source} were in the project's directory on a removed node; deploy the project again, ` +
-      `or restore it: flotilla compose -p ${service.projectName} restore`;
+      `or restore it: flotilla backup restore -p ${service.projectName}`;
     return { nodeIds: [], reason };
   }
   const sharers = linkedServices(view, service);

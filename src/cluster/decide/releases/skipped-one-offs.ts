@@ -58,7 +58,7 @@ function notRunWarning(projectName: string, name: string): Diagnostic {
     code: 'CLUSTER_NOT_RUN_AGAIN',
     severity: 'warning',
     message: `the earlier version of ${name} is not run again`,
-    hint: `to run it: flotilla compose -p ${projectName} start ${name}`,
+    hint: `to run it: flotilla app start -p ${projectName} ${name}`,
     path: `services.${name}`,
   });
 }

@@ -39,7 +39,7 @@ export function rollbackTarget(view: View, projectName: string, number: number |
       code: 'CLUSTER_REVISION_NOT_FOUND',
       message: `the last change of ${projectName} was an edit of ${edited.join(', ')}, which a rollback can't undo`,
       hint:
-        `put the former content back, and run: flotilla compose -p ${projectName} restart` +
+        `put the former content back, and run: flotilla restart -p ${projectName}` +
         (target === undefined
           ? ''
           : `; to undo the change before that: flotilla rollback -p ${projectName} ${target.number}`),
@@ -51,7 +51,7 @@ export function rollbackTarget(view: View, projectName: string, number: number |
         `${projectName} has no earlier revision that has worked and has other code, ` +
         'and that no rollback has undone',
       hint:
-        `\`flotilla compose -p ${projectName} history\` lists the revisions; ` +
+        `\`flotilla app history -p ${projectName}\` lists the revisions; ` +
         `to undo a change of the settings: flotilla compose -p ${projectName} rollback`,
     });
   const isRunning = number === null && presentRevision(view, projectName) === target;
