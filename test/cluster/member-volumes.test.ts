@@ -54,7 +54,7 @@ describe('the advice for a lost member', () => {
     const world = withSchedule(replicated);
     const [nodeId] = [2, 1, 3].map((slot) => world.lose(slot));
     expect(lossAdvice(world.view, get(world.view, 'node', nodeId)).text).toContain(
-      'compose -p shop restore',
+      'backup restore -p shop',
     );
   });
 
