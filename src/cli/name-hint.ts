@@ -54,15 +54,17 @@ export async function withNameHint(
     if (ofApplication === undefined && isOtherMeant(projectName)) continue;
     const isWhole = ofApplication === undefined ? verb === 'history' : !needService.includes(verb);
     const what = ofApplication === undefined ? `a service of ${projectName}` : 'an application';
-    const command = `flotilla ${wordsFor(verb, projectName)}${isWhole ? '' : ` ${serviceName}`}`;
+    const command = `${commandFor(verb, projectName)}${isWhole ? '' : ` ${serviceName}`}`;
     return new AppError({ ...error.toJSON(), hint: `${name} is ${what}: ${command}` });
   }
   return error;
 }
 
-function wordsFor(verb: string, project: string): string {
+function commandFor(verb: string, project: string): string {
   const name = everydayNames[verb];
-  return name === undefined ? `compose -p ${project} ${verb}` : `${name} -p ${project}`;
+  return name === undefined
+    ? `flotilla compose -p ${project} ${verb}`
+    : `flotilla ${name} -p ${project}`;
 }
 
 /** `port-forward` doesn't follow the link, so it finds no service of a linked checkout. */

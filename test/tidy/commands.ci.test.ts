@@ -93,8 +93,7 @@ async function check(words: readonly string[]): Promise<string | null> {
     if (!new RegExp(`^  ${verb} `, 'm').test(page)) return `no command ${name} ${verb}`;
     const own = await help(name, verb);
     const [, inner = ''] = rest;
-    const isNested =
-      own.startsWith(`Usage: flotilla ${name} ${verb} COMMAND\n`) && namesIn(own).includes(inner);
+    const isNested = /^Usage: flotilla \S+ \S+ COMMAND\n/.test(own) && namesIn(own).includes(inner);
     return flagMissing(rest.slice(1), isNested ? await help(name, verb, inner) : own);
   }
   const at = rest.findIndex((word) => /^[a-z][a-z-]*$/.test(word) && !isValue(rest, word));
