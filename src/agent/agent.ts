@@ -303,6 +303,14 @@ export class Agent {
     this.ingress.failHealthPath();
   }
 
+  /**
+   * Stops driving and reporting tasks, but keeps the session and the leases. A container that ends from now on is not
+   * restarted, and still counts as running, so it starts again after the boot.
+   */
+  releaseContainers(): Promise<void> {
+    return this.#drivers.close();
+  }
+
   /** See `Traffic.whenQuiet`. */
   whenQuiet(msMax: number): Promise<void> {
     return this.#traffic.whenQuiet(msMax);

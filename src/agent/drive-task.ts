@@ -473,7 +473,7 @@ export class TaskDriver {
   }
 
   #report(): void {
-    if (this.#data.isLooking) return;
+    if (this.#data.isLooking || this.#closing.signal.aborted) return;
     const { task } = this.#assigned;
     const status = this.#evidence.addTo(this.#assigned, this.#volumes.addTo(this.#id(), this.#status()));
     if (status !== null) this.#parts.reporter.report(task.id, this.#data.addTo(status));

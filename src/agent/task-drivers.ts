@@ -17,6 +17,7 @@ export class TaskDrivers {
   readonly #taskOfContainer = new Map<string, string>();
   readonly #parts: SharedParts;
   readonly #onGone: (taskId: string) => void;
+  #isClosed = false;
 
   constructor(parts: SharedParts, onGone: (taskId: string) => void) {
     this.#parts = parts;
@@ -48,6 +49,7 @@ export class TaskDrivers {
 
   /** Starts a driver for the task, or tells its driver what is desired now. */
   drive(assigned: AssignedTask): void {
+    if (this.#isClosed) return;
     const { id, containerId } = assigned.task;
     const known = this.get(id);
     if (known !== undefined) return known.setDesired(assigned);
@@ -62,6 +64,7 @@ export class TaskDrivers {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const driver of this.all()) driver.close();
     await Promise.all(this.all().map((driver) => driver.whenIdle()));
   }

@@ -277,6 +277,7 @@ export const announceStop = operation({
   response: message(object({})),
 });
 
+export type ShutdownNotice = ValueOf<typeof announceShutdown.body.shape>;
 export type ShutdownProgress = ValueOf<typeof announceShutdown.response.shape>;
 export const announceShutdown = operation({
   method: 'POST',
@@ -286,9 +287,12 @@ export const announceShutdown = operation({
   runsOn: 'leader',
   summary:
     "Say that the calling node's machine is shutting down, so that its containers move. With `isStopping`, those " +
-    'that remain leave the rotation. `dnsTtlMs`: for how long DNS may still send visitors to the node',
-  body: message(object({ isStopping: flag })),
-  response: message(object({ movingCount: integer, dnsTtlMs: optional(integer) })),
+    'that remain leave the rotation. `dnsTtlMs`: for how long DNS may still send visitors to the node. ' +
+    'With `hasStoppedWriters`, its data gets last standby copies. `copyingCount`: how many of these are still to come',
+  body: message(object({ isStopping: flag, hasStoppedWriters: optional(flag) })),
+  response: message(
+    object({ movingCount: integer, dnsTtlMs: optional(integer), copyingCount: optional(integer) }),
+  ),
 });
 
 export const provideImage = operation({

@@ -43,8 +43,9 @@ import { openMember, type OwnMember } from './own-member.ts';
 import { roleParts } from './role-parts.ts';
 import { type Web, webOnDemand } from './web.ts';
 import { type Git, gitOnDemand } from './git.ts';
-import { vacateNode } from './shutdown.ts';
+import { ContainerStops, handOverData, vacateNode } from './shutdown.ts';
 import { provideFileContents } from '../api/project-files.ts';
+import { areCopiedSince } from '../actions/standby/statuses.ts';
 
 /**
  * It no longer answers commands when it is closed: see `LocalListener`. `withContainers`: also stops the
@@ -55,9 +56,6 @@ export type Daemon = {
   readonly vacate?: () => Promise<void>;
   readonly close: (options: { readonly withContainers: boolean }) => Promise<void>;
 };
-
-/** Together with `vacateNode`, less than `TimeoutStopSec` in packaging/flotilla.service. */
-const endMsMax = 60_000;
 
 /** For the last entries of the audit log, which are also in the daemon's log, and for those of the history. */
 const auditMsMax = 500;
@@ -237,8 +235,9 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   localListener.serveDocker(dispatch, nodeId);
   member.noteStarted();
   log.info('daemon.ready', { socket: config.socketPath, node: nodeId, runtime: engine.info().runtime });
+  const stops = new ContainerStops(engine.containers, clock);
   return {
-    vacate: () => vacate(member, agent, log),
+    vacate: () => vacate(member, { agent, engine, stops, log }),
     close: async ({ withContainers }) => {
       stopKeys();
       stopCertificates();
@@ -260,8 +259,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       await manager?.close();
       // NOTE: these exits are not reported to the manager, so that the containers are started again after the
       // reboot.
-      if (withContainers)
-        await Promise.race([endAll(engine), clock.sleep(endMsMax, new AbortController().signal)]);
+      if (withContainers) await stops.stopAll();
       if (withContainers) await proxy.remove();
       await net.close();
       await engine.close();
@@ -279,17 +277,26 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
 
 async function vacate(
   { membership, store, isLeaving }: OwnMember,
-  agent: Agent,
-  log: Log,
+  {
+    engine,
+    ...given
+  }: {
+    readonly agent: Agent;
+    readonly engine: Engine;
+    readonly stops: ContainerStops;
+    readonly log: Log;
+  },
 ): Promise<void> {
   if (membership === null || isLeaving()) return;
   const clock = realClock;
-  await vacateNode({
-    agent,
-    announce: (isStopping) => tellShutdown({ membership: membership.now, store, clock }, isStopping),
+  const parts: Parameters<typeof vacateNode>[0] = {
+    ...given,
+    announce: (notice) => tellShutdown({ membership: membership.now, store, clock }, notice),
+    areCopiedSince: (projects, sinceMs) => areCopiedSince(engine, projects, sinceMs),
     clock,
-    log,
-  });
+  };
+  await vacateNode(parts);
+  await handOverData(parts);
 }
 
 /** Renews this node's certificate, and encrypts its files if the cluster wants that. Out: ends both. */
@@ -344,14 +351,6 @@ function nodeFacts(
           trustDigest: trustDigestOf(membership.now.credentials.ca),
         }),
   };
-}
-
-/**
- * Stops each container with its own signal and grace period. systemd would use neither, and wait for
- * containers that ignore SIGTERM.
- */
-async function endAll(engine: Engine): Promise<void> {
-  await Promise.allSettled(engine.containers.list().map((one) => engine.containers.stop(one.id, {})));
 }
 
 /** For a locked store. Only this process has the key: child processes get a separate environment. */

@@ -1,16 +1,24 @@
 import type { Agent } from '../agent/agent.ts';
-import type { ShutdownProgress } from '../api/membership.ts';
+import type { ShutdownNotice, ShutdownProgress } from '../api/membership.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import type { Containers } from '../engine/engine.ts';
 
 type Parts = {
-  readonly agent: Pick<Agent, 'objects' | 'beginShutdown' | 'whenQuiet'>;
+  readonly agent: Pick<Agent, 'objects' | 'beginShutdown' | 'whenQuiet' | 'releaseContainers'>;
+  readonly stops: ContainerStops;
+  /** See `areCopiedSince`. */
+  readonly areCopiedSince: (projects: readonly string[], sinceMs: number) => boolean;
   /** Tells the leader. */
-  readonly announce: (isStopping: boolean) => Promise<ShutdownProgress>;
+  readonly announce: (notice: ShutdownNotice) => Promise<ShutdownProgress>;
   readonly clock: Clock;
   readonly log: Log;
 };
 
+// NOTE: all steps together must take less than `TimeoutStopSec` in packaging/flotilla.service.
+const stopsMsMax = 60_000;
+/** This includes a minute in which a leader of version 0.6 begins its next regular copy. */
+const lastCopiesMsMax = 90_000;
 const movesMsMax = 50_000;
 const requestsMsMax = 10_000;
 /** A load balancer has this long to notice that the health path fails. */
@@ -39,14 +47,84 @@ export async function vacateNode({ agent, announce, clock, log }: Parts): Promis
   const mayAsk = (): boolean => failures < failuresMax;
   let inDnsMs = 0;
   while (mayAsk() && spentMs() < movesMsMax) {
-    const progress = await announce(false).catch(noteFailure);
+    const progress = await announce({ isStopping: false }).catch(noteFailure);
     if (progress?.dnsTtlMs !== undefined) inDnsMs = dnsChangeMs + progress.dnsTtlMs;
     if (progress?.movingCount === 0) break;
     await clock.sleep(pollMs);
   }
   // Containers that stay on this node serve its last visitors, too.
   if (routed.length > 0 && inDnsMs > spentMs()) await clock.sleep(inDnsMs - spentMs());
-  if (mayAsk()) await announce(true).catch(noteFailure);
+  if (mayAsk()) await announce({ isStopping: true }).catch(noteFailure);
   await clock.sleep(Math.max(settleMs, routed.length === 0 ? 0 : balancerMs - spentMs()));
   await agent.whenQuiet(requestsMsMax).catch(noteFailure);
+}
+
+/** Stops the containers of a node whose data has standby copies, and waits until these have the last writes. */
+export async function handOverData(parts: Parts): Promise<void> {
+  const { agent, stops, log } = parts;
+  const writers = agent.objects.tasks.flatMap(({ task }) => (task.awaitsLeader === true ? task : []));
+  if (writers.length === 0) return;
+  await agent.releaseContainers();
+  const projects = writers.map((one) => one.projectName);
+  if (!(await stops.stopAll(writers.map((one) => one.containerId))))
+    log.warn('daemon.no-last-copy', { message: 'a container that writes to the data has not stopped' });
+  else if (!(await awaitLastCopies(parts, projects)))
+    log.warn('daemon.no-last-copy', { message: 'there is no leader, or the copy has taken too long' });
+}
+
+/** Asks for the last copies until no more are to come. Returns false if it has given up. */
+async function awaitLastCopies(
+  { announce, areCopiedSince, clock, log }: Parts,
+  projects: readonly string[],
+): Promise<boolean> {
+  const stoppedMs = clock.monotonicMs();
+  let progress: ShutdownProgress | undefined;
+  let failures = 0;
+  while (failures < failuresMax && clock.monotonicMs() - stoppedMs < lastCopiesMsMax) {
+    // A leader of version 0.6 counts no copies, and would refuse the key.
+    const isUnderstood = progress?.copyingCount !== undefined;
+    progress = await announce({
+      isStopping: true,
+      ...(isUnderstood && { hasStoppedWriters: true }),
+    }).catch((error: unknown) => void log.warn('daemon.shutdown-step-failed', { error: String(error) }));
+    failures = progress === undefined ? failures + 1 : 0;
+    const count = progress?.copyingCount;
+    if (count === undefined ? areCopiedSince(projects, stoppedMs) : count === 0) return true;
+    await clock.sleep(pollMs);
+  }
+  return false;
+}
+
+/**
+ * Stops each container once, with its own signal and grace period. systemd would use neither, and wait for containers
+ * that ignore SIGTERM.
+ */
+export class ContainerStops {
+  readonly #containers: Pick<Containers, 'list' | 'stop'>;
+  readonly #clock: Clock;
+  readonly #stops = new Map<string, Promise<boolean>>();
+  #deadline: Promise<boolean> | undefined;
+
+  constructor(containers: Pick<Containers, 'list' | 'stop'>, clock: Clock) {
+    this.#containers = containers;
+    this.#clock = clock;
+  }
+
+  /** Returns whether the awaited containers, by default all, have ended within a minute of the first call. */
+  async stopAll(awaitedIds?: readonly string[]): Promise<boolean> {
+    this.#deadline ??= this.#clock.sleep(stopsMsMax).then(() => false);
+    for (const { id } of this.#containers.list())
+      if (!this.#stops.has(id))
+        this.#stops.set(
+          id,
+          this.#containers.stop(id, {}).then(
+            () => true,
+            () => false,
+          ),
+        );
+    const awaited = [...this.#stops].flatMap(([id, stop]) =>
+      awaitedIds?.includes(id) === false ? [] : stop,
+    );
+    return await Promise.race([Promise.all(awaited).then((all) => all.every(Boolean)), this.#deadline]);
+  }
 }

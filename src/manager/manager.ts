@@ -2,7 +2,12 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import { put, unstored } from '../cluster/decide/draft.ts';
-import { decideShutdown, decideStop, doubtStatuses } from '../cluster/decide/node-health.ts';
+import {
+  decideShutdown,
+  decideStop,
+  doubtStatuses,
+  type ShutdownStage,
+} from '../cluster/decide/node-health.ts';
 import { get } from '../cluster/state/view.ts';
 import type { ClusterObject } from '../model/objects.ts';
 import type { TaskImage } from '../model/task-object.ts';
@@ -44,7 +49,7 @@ export type Manager = {
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Gives a node whose daemon is stopping time to come back. */
   readonly noteStop: (nodeId: string) => Promise<unknown>;
-  readonly noteShutdown: (nodeId: string, isStopping: boolean) => Promise<unknown>;
+  readonly noteShutdown: (nodeId: string, stage: ShutdownStage) => Promise<unknown>;
   /** Asks all nodes for their measurements; empty unless this manager leads. It takes two seconds at most. */
   readonly samples: Dispatch['samples'];
   readonly whenAppliedElsewhere: Dispatch['whenAppliedElsewhere'];
@@ -121,9 +126,9 @@ export function createManager(options: ManagerOptions): Manager {
     noteHeartbeat: dispatch.noteHeartbeat,
     noteStop: (nodeId) =>
       planner.submit((view) => ({ changes: decideStop(view, nodeId, clock.nowMs()), result: null })),
-    noteShutdown: (nodeId, isStopping) =>
+    noteShutdown: (nodeId, stage) =>
       planner.submit((view) => ({
-        changes: decideShutdown(view, nodeId, { isStopping, timeMs: clock.nowMs() }),
+        changes: decideShutdown(view, nodeId, { ...stage, timeMs: clock.nowMs() }),
         result: null,
       })),
     samples: dispatch.samples,

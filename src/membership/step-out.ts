@@ -1,4 +1,9 @@
-import { announceShutdown, type ShutdownProgress, announceStop } from '../api/membership.ts';
+import {
+  announceShutdown,
+  type ShutdownProgress,
+  announceStop,
+  type ShutdownNotice,
+} from '../api/membership.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { waitUntil } from '../base/wait-until.ts';
@@ -50,9 +55,8 @@ export async function stepOut(parts: Parts, keepsContainers: boolean): Promise<v
   await waitUntil(isReplaced, (check) => store.onLeadership(check), { clock, msMax: handOverMsMax });
 }
 
-export function tellShutdown(parts: Reach, isStopping: boolean): Promise<ShutdownProgress> {
-  const input = { body: { isStopping } };
-  return tellLeader(parts, (client, signal) => client.call(announceShutdown, input, signal));
+export function tellShutdown(parts: Reach, body: ShutdownNotice): Promise<ShutdownProgress> {
+  return tellLeader(parts, (client, signal) => client.call(announceShutdown, { body }, signal));
 }
 
 /** It waits for a leader that is handing over, but not for a cluster that is down. */

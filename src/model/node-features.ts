@@ -29,6 +29,16 @@ export const features = {
     node: 'the node with the data',
     until: 'The change goes on.',
   },
+  lastCopies: {
+    since: '0.7',
+    name: 'a last standby copy at a shutdown',
+    page: 'standby.md#when-the-node-shuts-down',
+    needs: 'managers',
+    node: withVolume,
+    until:
+      'An older node sends none. With an older leader, the node waits 90 seconds for a regular copy, ' +
+      'and a copy without the last writes does not wait for the reboot.',
+  },
   movedReceipts: {
     since: '0.7',
     name: 'updating the files of a writable path that version 0.5 has moved',

@@ -82,6 +82,8 @@ export type NodeObject = ObjectBase<'node'> & {
     readonly bootId: string;
     readonly sinceMs: number;
     readonly isStopping: boolean;
+    /** The containers whose data has standby copies have ended, although their tasks don't say so. */
+    readonly hasStoppedWriters?: boolean;
   };
   readonly labels: Readonly<Record<string, string>>;
   readonly os: string;

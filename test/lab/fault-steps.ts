@@ -7,14 +7,14 @@ export async function succeed(running: Promise<Ran>): Promise<void> {
   if (code !== 0) throw new Error(`the command ended with ${code}: ${stderr}`);
 }
 
-/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 150 s. */
+/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 270 s. */
 export async function shutDown(machine: Machine): Promise<void> {
   const pid = machine.shell(`cat ${machine.dir}/run/daemon.pid`).trim();
   machine.signalDaemon('SIGUSR2');
   await eventually(
     () => machine.shell(`cat /proc/${pid}/cmdline 2>/dev/null || true`),
     (command) => command === '',
-    150_000,
+    270_000,
   ).finally(() => machine.powerOff());
 }
 

@@ -46,6 +46,8 @@ export async function openLab(options: {
   readonly clockLibrary?: string;
   /** The command of the machines, such as that of a release. By default, it is the one of this checkout. */
   readonly program?: string;
+  /** The same for single machines, by their names. */
+  readonly programs?: Readonly<Record<string, string>>;
 }): Promise<Lab> {
   // The machines would mount them for themselves only, and their groups could not be removed from here.
   mountControllers(strayControllers());
@@ -74,7 +76,7 @@ export async function openLab(options: {
           diskMb: options.diskMb ?? null,
           fileSystem: options.fileSystem ?? 'ext4',
           clockLibrary: options.clockLibrary ?? null,
-          program: options.program ?? flotilla,
+          program: options.programs?.[name] ?? options.program ?? flotilla,
         }),
       );
     }

@@ -1,13 +1,16 @@
 import { strict as assert } from 'node:assert';
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { rebootMsMax } from '../../src/model/standby/policy.ts';
 import { eventually } from '../e2e/product/world.ts';
 import { print } from './demo-print.ts';
 import { type Lab, openLab } from './lab.ts';
 import { StandbyLab, steps } from './standby-lab.ts';
 import { night } from './standby-night.ts';
+import { reboot, rebootAll, rebootUnderOldLeader } from './standby-shutdowns.ts';
 
 // `make lab-standby`: cuts the power of either node at each step of a standby copy, and then lets `failover: auto`
-// take over from a node that is cut off. The case `night` has three managers, and the guide's settings.
+// take over from a node that is cut off. The `stories` have three managers, and the guide's settings.
 // In: a registry on this host's loopback; the names of cases, or nothing for all.
 async function failOver(own: StandbyLab): Promise<void> {
   const { lab, source, standby } = own;
@@ -37,8 +40,17 @@ for (const step of steps)
     cases.set(`${side}-${step}`, (own) => own.cut(side, step));
 cases.set('auto', failOver);
 
+const stories = { night, reboot, 'reboot-all': rebootAll, 'old-leader': rebootUnderOldLeader };
+
+/** Builds version 0.6.0, and returns its command. */
+function oldProgram(): string {
+  const home = join(import.meta.dirname, '../..');
+  execFileSync(join(home, 'scripts/build-release.sh'), ['df04ae64']);
+  return join(home, '.cache/releases/df04ae64/bin/flotilla');
+}
+
 const [mirror = '', only = ''] = process.argv.slice(2);
-const names = [...cases.keys(), 'night'];
+const names = [...cases.keys(), ...Object.keys(stories)];
 const chosen = only === '' ? names : only.split(',');
 const unknown = chosen.find((name) => !names.includes(name));
 if (unknown !== undefined) throw new Error(`there is no case ${unknown}: ${names.join(', ')}`);
@@ -59,9 +71,11 @@ if (chosen.some((name) => cases.has(name))) {
     }
   });
 }
-if (chosen.includes('night')) {
-  const lab = await openLab({ nodes: 3, mirror: mirror || null });
-  await playIn(lab, () => night(lab));
+for (const [name, play] of Object.entries(stories).filter(([one]) => chosen.includes(one))) {
+  const programs = name === 'old-leader' ? { node1: oldProgram() } : {};
+  const lab = await openLab({ nodes: 3, mirror: mirror || null, programs });
+  await playIn(lab, () => play(lab));
+  print(`ok ${name}`);
 }
 print(`${chosen.length} passed, 0 failed`);
 process.exit(0);

@@ -8,6 +8,10 @@ import { standbyRecords } from '../../src/model/standby/standby.ts';
 import { problemsOf } from '../cluster/problems-rig.ts';
 import { deployment, service } from '../cluster/world.ts';
 import { clock, pass, resetBetweenTests, setUp, shop } from './standby-rig.ts';
+import { decideShutdown } from '../../src/cluster/decide/node-health.ts';
+import { awaitedHandovers } from '../../src/cluster/decide/standby/handover.ts';
+import { failovers } from '../../src/cluster/problems/one-writer.ts';
+import { allOf } from '../../src/cluster/state/view.ts';
 
 resetBetweenTests();
 
@@ -252,5 +256,72 @@ describe('the volumes of an application', () => {
         .filter((one) => one.isEmptied)
         .map((one) => one.volume),
     ).toEqual([emptied]);
+  });
+});
+
+describe('a node that shuts down', () => {
+  async function open() {
+    const rig = await setUp(after('1m'), { versions });
+    await confirm(rig);
+    const announce = (hasStoppedWriters: boolean, nodeId = 'node2') =>
+      rig.decide((view) =>
+        decideShutdown(view, nodeId, { isStopping: true, hasStoppedWriters, timeMs: clock.nowMs() }),
+      );
+    const awaited = () => awaitedHandovers(rig.store.view(), 'node2', clock.nowMs()).length;
+    return { ...rig, announce, awaited };
+  }
+
+  test('gets a last copy at once, which takes over in the usual time and has lost nothing', async () => {
+    const rig = await open();
+    await rig.announce(false);
+    expect(rig.awaited()).toBe(1);
+    await rig.announce(true);
+    expect(rig.awaited()).toBe(0);
+    expect(await secondsToTakeOver(rig)).toBe(60);
+    expect([...failovers({ view: rig.store.view() })]).toEqual([]);
+  });
+
+  test.for([
+    ['its writers have not stopped', false, ''],
+    ['its last copy fails', true, 'node1 node3'],
+  ])('is awaited for five minutes if %s', async ([, hasStopped, failing]) => {
+    const rig = await open();
+    rig.nodes.failing = failing;
+    await rig.announce(hasStopped);
+    expect(await secondsToTakeOver(rig)).toBe(300);
+    expect([...failovers({ view: rig.store.view() })]).toHaveLength(1);
+  });
+
+  test('does not count a copy that began before its writers had stopped', async () => {
+    const rig = await open();
+    const snapshot = Promise.withResolvers();
+    rig.nodes.snapshot = snapshot.promise;
+    await pass(65);
+    await rig.announce(true);
+    rig.nodes.snapshot = new Promise(() => undefined);
+    snapshot.resolve();
+    await pass(3);
+    expect(rig.awaited()).toBe(1);
+  });
+
+  test('does not count the last copy of an earlier shutdown', async () => {
+    const rig = await open();
+    await rig.announce(true);
+    await rig.change('node2', { bootId: 'next' });
+    rig.nodes.failing = 'node1 node3';
+    await rig.announce(true);
+    expect(rig.awaited()).toBe(1);
+  });
+
+  test('waits for no copy if all other nodes shut down, too', async () => {
+    const rig = await open();
+    for (const { id } of allOf(rig.store.view(), 'node')) await rig.announce(false, id);
+    expect(rig.awaited()).toBe(0);
+  });
+
+  test('is awaited for five minutes if the managers were off, and could not hear of it', async () => {
+    const rig = await open();
+    await rig.change('node2', { isUnconfirmed: true });
+    expect(await secondsToTakeOver(rig)).toBe(300);
   });
 });

@@ -147,9 +147,9 @@ export const betweenNodeActions: readonly Action[] = [
     await noteStop(provenNode(caller).nodeId);
     return {};
   }),
-  managerAction(announceShutdown, async ({ noteShutdown, queries }, { body }, caller) => {
+  managerAction(announceShutdown, async ({ noteShutdown, queries, clock }, { body }, caller) => {
     const { nodeId } = provenNode(caller);
-    await noteShutdown(nodeId, body.isStopping);
+    await noteShutdown(nodeId, body);
     const movingCount = remainingOn(queries.view(), nodeId).filter(
       (one) => one.state === 'moving',
     ).length;
@@ -158,7 +158,9 @@ export const betweenNodeActions: readonly Action[] = [
       .some(({ value }) =>
         value.addresses.some((one) => nodeOfAddress(queries.all('node'), one)?.id === nodeId),
       );
-    return { movingCount, ...(isInDns ? { dnsTtlMs: recordTtlSeconds * 1000 } : {}) };
+    const { awaitedHandovers } = await import('../../cluster/decide/standby/handover.ts');
+    const copyingCount = awaitedHandovers(queries.view(), nodeId, clock.nowMs()).length;
+    return { movingCount, copyingCount, ...(isInDns ? { dnsTtlMs: recordTtlSeconds * 1000 } : {}) };
   }),
   managerAction(findUnneededImages, async ({ queries }, { body }, { nodeId }) => {
     if (queries.get('node', nodeId) === null)

@@ -20,7 +20,7 @@ import type { Serve } from '../node.ts';
 import { volumesOfGroup } from '../volume-data/on-node.ts';
 import { servingStep } from '../data-steps/steps.ts';
 import { containersWithPath } from '../../engine/volume/volume-users.ts';
-import { toldStatuses } from './statuses.ts';
+import { toldStatuses, copyTimes } from './statuses.ts';
 import { pathVolume, placeToRead, steadyPlaceOf, wrapFile } from '../../engine/volume/path-volumes.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { isPathVolume, singleFileLabel } from '../../model/data/path-volume.ts';
@@ -59,6 +59,7 @@ async function perform(
 ): Promise<StandbyStepResult> {
   const { engine, facts } = context;
   const generations = new Generations(engine.info().dataRoot, step.id);
+  const times = copyTimes(engine);
   signal.throwIfAborted();
   switch (step.kind) {
     case 'begin': {
@@ -67,6 +68,7 @@ async function perform(
       return { ...(base === undefined ? {} : { base }), roomBytes: await roomIn(generations.dir) };
     }
     case 'snapshot':
+      times.taken.set(step.id, context.clock.monotonicMs());
       return { snapshot: await snapshot(context, step, signal) };
     case 'send':
       return send(engine, step, { pipe, signal }).then(() => ({}));
@@ -84,6 +86,7 @@ async function perform(
         : generations.removeBefore(step.generation));
       toldStatuses(engine).set(step.id, step.statuses ?? []);
       if (step.statuses === undefined) await dropStillCopy(engine, stillIdOf(step));
+      else times.arrived.set(step.id, times.taken.get(step.id) ?? -Infinity);
       return {};
   }
 }

@@ -73,7 +73,8 @@ export async function promote(
         await stopFor(command, hold, `Volume ${name}`).catch((error: unknown) => {
           // The node may have failed a moment ago.
           if (!isAppError(error, 'CLUSTER_HOLD_LOST') || isUp()) throw error;
-          if (message === undefined && !promotion.isFenced) throw stopNotConfirmed(name);
+          if (message === undefined && !promotion.isFenced && !promotion.hasAllWrites)
+            throw stopNotConfirmed(name);
         });
         await awaitFence(promoting);
         return takeOver(promoting, hold);
@@ -90,10 +91,10 @@ export async function promote(
 /** Nothing can stop the containers of a silent node without a fence, and only the operator knows if it is off. */
 export async function secondWriterWarning(
   { queries, node, clock }: Command['context'],
-  { group: { nodeId }, isFenced }: Promotion,
+  { group: { nodeId }, isFenced, hasAllWrites }: Promotion,
 ): Promise<string | undefined> {
   const from = queries.get('node', nodeId);
-  if (from === null || isFenced) return undefined;
+  if (from === null || isFenced || hasAllWrites) return undefined;
   // A node that has just failed still counts as ready.
   using late = timeout(clock, answerMsMax);
   const answer =
@@ -178,7 +179,9 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
     id: 'Services',
     status: 'done',
     text: 'Continue',
-    details: lostWritesText({ copiedMs: copy.timeMs, lostMs }),
+    details: promotion.hasAllWrites
+      ? 'with all writes'
+      : lostWritesText({ copiedMs: copy.timeMs, lostMs }),
   });
   if (from !== null) for (const one of left) reportLeft(promoting, from, one);
   return stored;

@@ -8,6 +8,22 @@ import { standbyStatuses } from '../../cluster/decide/standby/status.ts';
 /** What the leader has last told this node about the copies of its volumes, by the key of their record. */
 export const toldStatuses = derived((_engine: Engine) => new Map<string, readonly StandbyStatus[]>());
 
+/** When this node began each group's latest still copy, and the latest one that has arrived, by the monotonic clock. */
+export const copyTimes = derived((_engine: Engine) => ({
+  taken: new Map<string, number>(),
+  arrived: new Map<string, number>(),
+}));
+
+/** Whether these applications have standby copies, and all copies of this node's data are from after that time. */
+export function areCopiedSince(engine: Engine, projects: readonly string[], sinceMs: number): boolean {
+  const groups = [...toldStatuses(engine)].filter(([, statuses]) => statuses.length > 0);
+  const known = groups.flatMap(([, statuses]) => statuses.map((one) => one.projectName));
+  return (
+    projects.every((one) => known.includes(one)) &&
+    groups.every(([id]) => (copyTimes(engine).arrived.get(id) ?? -Infinity) >= sinceMs)
+  );
+}
+
 /** null: the volume gets no standby copies. A worker only knows about its own volumes. */
 export function standbyStatusOf(
   { manager, engine, queries, clock }: NodeParts,

@@ -2,6 +2,7 @@ import type { Change } from '../../model/transaction.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
+import { isSameJson } from '../../base/record.ts';
 
 /** Nodes send a heartbeat every second. A longer period only makes the leader wait longer for them. */
 export function heartbeatMsOf(view: View): number {
@@ -33,20 +34,27 @@ export function decideStop(view: View, nodeId: string, timeMs: number): Change[]
   return [patch<'node'>(node, { stoppedMs: timeMs })];
 }
 
+/** How far a node has come with its shutdown. */
+export type ShutdownStage = {
+  readonly isStopping: boolean;
+  readonly hasStoppedWriters?: boolean | undefined;
+};
+
 /** A machine that shuts down is drained until its next daemon connects. */
 export function decideShutdown(
   view: View,
   nodeId: string,
-  { isStopping, timeMs }: { readonly isStopping: boolean; readonly timeMs: number },
+  { timeMs, ...stage }: ShutdownStage & { readonly timeMs: number },
 ): Change[] {
   const node = get(view, 'node', nodeId);
   const known = shutdownOf(node);
-  if (node?.status !== 'ready' || (known !== undefined && (known.isStopping || !isStopping))) return [];
-  return [
-    patch<'node'>(node, {
-      shutdown: { bootId: node.bootId, sinceMs: known?.sinceMs ?? timeMs, isStopping },
-    }),
-  ];
+  if (node?.status !== 'ready') return [];
+  const shutdown = {
+    ...(known ?? { bootId: node.bootId, sinceMs: timeMs, isStopping: false }),
+    ...(stage.isStopping && { isStopping: true }),
+    ...(stage.hasStoppedWriters === true && { hasStoppedWriters: true }),
+  };
+  return isSameJson(known, shutdown) ? [] : [patch<'node'>(node, { shutdown })];
 }
 
 /** A living member of the store responds to a new leader within this time. */

@@ -10,6 +10,7 @@ import { autoFailover } from '../decide/standby/promote.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
+import { isHandedOver } from '../decide/standby/handover.ts';
 
 type Failure = Omit<Finding, 'subject' | 'severity'> & Partial<Pick<Finding, 'severity'>>;
 
@@ -44,6 +45,7 @@ function waitingCopy({ view }: Facts, standby: Standby): Failure | null {
   const { name } = standby.volume;
   const lostMs = from.lastContactMs ?? from.updatedMs;
   const auto = autoFailover(view, standby, 0);
+  const writes = isHandedOver(view, standby) ? 'with all writes' : 'without the last writes';
   const outlook =
     auto === null
       ? ''
@@ -58,7 +60,7 @@ function waitingCopy({ view }: Facts, standby: Standby): Failure | null {
     cause:
       `volume ${name} is on ${from.hostname}, which is down, ` +
       `and ${copy.node.hostname} has a standby copy${outlook}`,
-    fix: advice`start ${from.hostname} again; or, to continue without the last writes: \`${promoteCopy(name)}\``,
+    fix: advice`start ${from.hostname} again; or, to continue ${writes}: \`${promoteCopy(name)}\``,
   };
 }
 

@@ -18,6 +18,7 @@ import { copyLabels } from '../../model/data/data-hold.ts';
 import { type CopiedVolume, type StandbyRecord, standbyRecords } from '../../model/standby/standby.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { Kept, StandbyNodes } from './parts.ts';
+import { stoppedForShutdownMs } from '../../cluster/decide/standby/handover.ts';
 
 export type RoundParts = ScheduleParts & { readonly nodes: StandbyNodes; readonly signal: AbortSignal };
 
@@ -32,6 +33,8 @@ export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<vo
   const { volume, group, policy, record } = standby;
   const { id } = volume;
   const isJoint = standby.joining.length > 0;
+  // NOTE: read before the round, because the writers may stop while it is under way.
+  const shutdownMs = stoppedForShutdownMs(store.view(), standby);
   let toNodeId: string | undefined;
   let sizes: Measured['sizes'] = {};
   try {
@@ -60,7 +63,11 @@ export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<vo
         sizes = await protectCopy(parts, standby, volumes);
       },
     };
-    const copy = { ...(await nodes.copy(round, signal)), sizes };
+    const copy = {
+      ...(await nodes.copy(round, signal)),
+      sizes,
+      ...(shutdownMs !== undefined && { shutdownMs }),
+    };
     await update(parts, id, ({ apart, ...now }) =>
       afterRound({ ...now, ...(apart && !isJoint && { apart }) }, { copy }),
     );

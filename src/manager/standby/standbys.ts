@@ -35,6 +35,7 @@ import type { ScheduleParts } from '../schedules/parts.ts';
 import type { StandbyNodes } from './parts.ts';
 import { makeCopy, noteFailure, releaseCopy, removeCopies, type RoundParts } from './round.ts';
 import { standbyKey } from '../../model/standby/policy.ts';
+import { isHandedOver, stoppedForShutdownMs } from '../../cluster/decide/standby/handover.ts';
 
 /** The leader's part in standby copies. */
 export type Standbys = {
@@ -70,6 +71,8 @@ type DueJob = {
   readonly dueMs: number;
   readonly nodeId: string;
   readonly run: Run;
+  /** A shutdown waits for this round, so it skips the pause after a failed one. */
+  readonly isLast?: boolean;
   /** Absent for a failover, whose promotion takes the lock. */
   readonly claim?: Claim;
 };
@@ -146,6 +149,7 @@ function controllerOf(parts: Omit<RoundParts, 'signal'>): Controller<Due & { rea
         .map((job) => ({
           key: `${job.id} ${job.nodeId}`,
           atMs: job.dueMs,
+          ...(job.isLast === true && { basis: 'shutdown' }),
           isCancellable: job.nodeId !== '',
           job,
         }));
@@ -223,6 +227,8 @@ function dueJobs(
     const isWaiting = (one: Standby): boolean =>
       !standby.joining.includes(one) && one.record.failure === undefined;
     if (leaversOf(view, volume.id).some(isWaiting)) return [];
+    if (stoppedForShutdownMs(view, standby) !== undefined && !isHandedOver(view, standby))
+      return [{ ...round, dueMs: 0, isLast: true, run: (parts) => makeCopy(parts, standby) }];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;

@@ -36,6 +36,8 @@ const copyShape = object({
   sizes: optional(mapOf(dataSize)),
   /** A restore has replaced the files since. Promoting this copy would undo that restore. */
   isBeforeRestore: optional(flag),
+  /** The copy was made after the writers had stopped for the shutdown that began at this time. */
+  shutdownMs: optional(number),
 });
 
 export type StandbyRecord = ValueOf<typeof recordShape>;

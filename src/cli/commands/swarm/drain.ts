@@ -1,4 +1,4 @@
-import { inspectNode, type NodeSummary } from '../../../api/nodes.ts';
+import { inspectNode, type NodeSummary, listNodes } from '../../../api/nodes.ts';
 import { listStandbyCopies } from '../../../api/standby.ts';
 import { listTasks } from '../../../api/tasks.ts';
 import { AppError, isAppError } from '../../../base/app-error.ts';
@@ -7,6 +7,8 @@ import { realClock } from '../../../os/real-clock.ts';
 import type { CliContext } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { forShell } from '../../application/hints.ts';
+import { clusterGap, nodeGap, type VersionGap } from '../../../model/node-version.ts';
+import type { StandbyStatus } from '../../../model/standby/standby.ts';
 
 const pollMs = 250;
 
@@ -51,7 +53,14 @@ export async function reportDrain(
     say(`draining does not move the data on ${hostname}: ${data.map(dataText).join(', ')}`);
   if (data.some((one) => one.kind !== 'path'))
     say(`to move its volumes: flotilla node update --move-data ${hostname}`);
-  const copied = await standbyCopiesOn(client, hostname);
+  const copies = await standbyCopies(client);
+  const own = copies.filter((one) => one.from === hostname && one.node !== null);
+  if (own.length > 0) {
+    const gap =
+      nodeGap(node, 'lastCopies') ?? clusterGap(await client.call(listNodes, {}), 'lastCopies');
+    for (const line of new Set(own.map((one) => shutdownText(one, gap)))) say(line);
+  } else if (data.length > 0) say(`while ${hostname} is off, the services with this data wait for it`);
+  const copied = copies.flatMap((one) => (one.node === hostname ? one.volume : []));
   if (copied.length > 0)
     say(
       `${hostname} has the standby copy of ${copied.join(', ')}, until the next copy is made on another node ` +
@@ -60,15 +69,28 @@ export async function reportDrain(
   if (isWaiting) requireMoved(node);
 }
 
+/** Says what a shutdown of their node does to volumes with a standby copy. */
+function shutdownText({ volumes, from, node, failover }: StandbyStatus, gap: VersionGap | null): string {
+  const names = volumes.join(', ');
+  const copy =
+    gap === null
+      ? `when ${from} shuts down, it sends a last copy of ${names} to ${node}`
+      : `when ${from} shuts down, the copy of ${names} on ${node} may lack the last writes (${gap.message})`;
+  if (failover === 'manual')
+    return `${copy}; the services wait for ${from}, unless you promote the copy`;
+  const takeover = `${copy}; that copy takes over once ${from} has been off for its \`failover_after\``;
+  return gap === null
+    ? `${takeover}. If the last copy fails, the older one waits for at least five minutes`
+    : takeover;
+}
+
 /** A leader before version 0.3.0 makes none. */
-async function standbyCopiesOn(
+function standbyCopies(
   client: Awaited<ReturnType<CliContext['daemon']>>,
-  hostname: string,
-): Promise<string[]> {
-  const all = await client
+): Promise<readonly StandbyStatus[]> {
+  return client
     .call(listStandbyCopies, {})
     .catch((error: unknown) => (isAppError(error, 'DAEMON_NODE_OUTDATED') ? [] : Promise.reject(error)));
-  return all.flatMap((one) => (one.node === hostname ? one.volume : []));
 }
 
 function requireMoved({ hostname, availability, remaining }: NodeSummary): void {

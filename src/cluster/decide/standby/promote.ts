@@ -2,7 +2,7 @@ import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { leaseOf } from '../../../model/standby/lease.ts';
-import { ageMsMax, standbyKey } from '../../../model/standby/policy.ts';
+import { ageMsMax, standbyKey, rebootMsMax } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
@@ -18,6 +18,7 @@ import { stoppedMs } from '../locations/sole-writers.ts';
 import { failoverDelayMs } from './fencing.ts';
 import { copyOf, type Standby, standbyNamed, tiedGroupOf, uncopiedVolumes } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
+import { isHandedOver, isRebootAwaited } from './handover.ts';
 
 export type Promotion = Standby & {
   readonly copy: NonNullable<ReturnType<typeof copyOf>>;
@@ -27,6 +28,8 @@ export type Promotion = Standby & {
   readonly companions: readonly string[];
   /** The volume's node stops the containers by itself when it loses contact. */
   readonly isFenced: boolean;
+  /** The volume's node has shut down, and has sent this copy after its last write. */
+  readonly hasAllWrites: boolean;
   /** Until then, a fenced container may still write on the lost node. 0 if there is no such container. */
   readonly writesUntilMs: number;
 };
@@ -81,6 +84,7 @@ export function planPromotion(view: View, name: string): Promotion {
     names,
     companions,
     isFenced,
+    hasAllWrites: isHandedOver(view, standby),
     writesUntilMs: writesUntilMs(view, standby),
   };
 }
@@ -134,7 +138,7 @@ export function decidePromotion(
   const volumeIds = promotion.group.volumeIds.filter((id) => !staying.includes(id));
   const group = { ...promotion.group, volumeIds };
   const former = group.nodeId === '' ? {} : { formerNodeId: group.nodeId };
-  const loss = lossOf(view, promotion);
+  const loss = promotion.hasAllWrites ? null : lossOf(view, promotion);
   // The former node keeps a path where it is, so no volume can record its loss.
   const paths = left.map((one) => one.name).filter(isPathVolume);
   const lost = loss !== null &&
@@ -194,6 +198,10 @@ export function autoFailover(
   const unfenced = unfencedWriter(view, standby);
   if (unfenced !== undefined) return { reason: `${unfenced.containerName} may still be writing` };
   // The node may not have heard of a shorter delay.
-  const delayMs = Math.max(failoverDelayMs(view, standby), writesUntilMs(view, standby) - lostMs);
+  const delayMs = Math.max(
+    failoverDelayMs(view, standby),
+    writesUntilMs(view, standby) - lostMs,
+    isRebootAwaited(view, standby) ? rebootMsMax : 0,
+  );
   return { dueMs: Math.max(lostMs, watchedSinceMs) + delayMs };
 }

@@ -1,0 +1,48 @@
+import { isAppError } from '../../../base/app-error.ts';
+import { shutdownOf } from '../../../model/node-availability.ts';
+import { get, type View } from '../../state/view.ts';
+import { copyOf, type Standby, standbysOf } from './groups.ts';
+import { standbyNode } from './rounds.ts';
+
+/* A node that shuts down hands its data over: it stops the writers, and then gets one more standby copy. */
+
+/** When the shutdown of the group's node began; undefined unless that node has stopped its writers. */
+export function stoppedForShutdownMs(view: View, { group }: Standby): number | undefined {
+  const shutdown = shutdownOf(get(view, 'node', group.nodeId));
+  return shutdown?.hasStoppedWriters === true ? shutdown.sinceMs : undefined;
+}
+
+/** Whether the copy has every write, because nothing has run on the volumes since it was made. */
+export function isHandedOver(view: View, standby: Standby): boolean {
+  const shutdownMs = stoppedForShutdownMs(view, standby);
+  return shutdownMs !== undefined && copyOf(view, standby)?.shutdownMs === shutdownMs;
+}
+
+/**
+ * Whether the group's node is expected back with writes that the copy lacks. If all managers have rebooted, too, it may
+ * have found no leader to announce its shutdown to.
+ */
+export function isRebootAwaited(view: View, standby: Standby): boolean {
+  const node = get(view, 'node', standby.group.nodeId);
+  return (
+    (shutdownOf(node) !== undefined || node?.isUnconfirmed === true) && !isHandedOver(view, standby)
+  );
+}
+
+/** The groups of a node that lack their last copy, and can still get it. */
+export function awaitedHandovers(view: View, nodeId: string, nowMs: number): Standby[] {
+  return standbysOf(view).filter(
+    (one) => one.group.nodeId === nodeId && !isHandedOver(view, one) && canBeCopied(view, one, nowMs),
+  );
+}
+
+function canBeCopied(view: View, standby: Standby, nowMs: number): boolean {
+  if (!standby.isDeclared || standby.record.emptied !== undefined) return false;
+  try {
+    standbyNode(view, standby, nowMs);
+    return true;
+  } catch (error) {
+    if (isAppError(error, 'CLUSTER_STANDBY_FAILED')) return false;
+    throw error;
+  }
+}

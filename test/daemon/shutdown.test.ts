@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+import { silentLog } from '../../src/base/log.ts';
+import { ContainerStops, handOverData } from '../../src/daemon/shutdown.ts';
+import { ManualClock } from '../fakes/manual-clock.ts';
+
+/** Plays a handover in which `db` needs this long to stop, and `worker` never does. */
+async function handOver({ stopSeconds = 50, answer, copiedSeconds = Infinity }) {
+  const clock = new ManualClock();
+  const beganMs = clock.monotonicMs();
+  const seconds = () => Math.round((clock.monotonicMs() - beganMs) / 10_000) * 10;
+  const seen = { stops: [], toldSeconds: null, endSeconds: null };
+  const containers = {
+    list: () => [{ id: 'db' }, { id: 'worker' }],
+    stop: (id, options) => {
+      seen.stops.push({ id, ...options });
+      return clock.sleep(id === 'db' ? stopSeconds * 1000 : 1e9);
+    },
+  };
+  const stops = new ContainerStops(containers, clock);
+  const tasks = [
+    { task: { containerId: 'db', awaitsLeader: true } },
+    { task: { containerId: 'worker' } },
+  ];
+  const ending = handOverData({
+    agent: { objects: { tasks }, releaseContainers: async () => undefined },
+    announce: async ({ hasStoppedWriters }) => {
+      if (hasStoppedWriters) seen.toldSeconds ??= seconds();
+      return answer(hasStoppedWriters);
+    },
+    areCopiedSince: () => seconds() >= copiedSeconds,
+    stops,
+    clock,
+    log: silentLog,
+  }).then(() => (seen.endSeconds = seconds()));
+  for (let step = 0; step < 400; step += 1) await clock.advance(500);
+  await Promise.all([ending, stops.stopAll()]);
+  return seen;
+}
+
+const copying = (hasStopped) => ({ copyingCount: hasStopped ? 0 : 1 });
+
+test.for([
+  ['the copy arrives', { answer: copying }, 50, 50],
+  ['the copy never arrives', { answer: () => ({ copyingCount: 1 }) }, 50, 140],
+  ['the writer does not stop', { answer: copying, stopSeconds: 100 }, null, 60],
+  ['there is no leader', { answer: () => Promise.reject(new Error('no leader')) }, null, 50],
+  ['a leader of 0.6 makes a regular copy', { answer: () => ({}), copiedSeconds: 100 }, null, 100],
+])(
+  'each container gets one stop with its own grace if %s',
+  async ([, given, toldSeconds, endSeconds]) => {
+    expect(await handOver(given)).toEqual({
+      stops: [{ id: 'db' }, { id: 'worker' }],
+      toldSeconds,
+      endSeconds,
+    });
+  },
+);
