@@ -22,6 +22,7 @@ import {
   variablesDigestOf,
   volumesOf,
 } from './belongings.ts';
+import { isRescueCopy } from '../../../cluster/decide/locations/set-aside.ts';
 
 /** Removes an application with all that it has left. Its settings go last, so a removal that fails loses none. */
 export async function* removeWhole(
@@ -32,6 +33,7 @@ export async function* removeWhole(
   const { queries, records, clock } = context;
   await belongingsOf(context, project);
   checkRemoval(context, project);
+  const isRescue = isRescueCopy(queries.view(), project);
   const volumes = volumesOf(queries, project);
   const earlier = queries.record(removalRecords, project)?.value.copies ?? [];
   const copies = [...new Set([...earlier, ...copiesOf(queries, project)])];
@@ -53,7 +55,8 @@ export async function* removeWhole(
   await removeOldImages({ ...context, manager: context }, project);
   await records.edit((table) => {
     // The kept data only opens with production's passwords and keys.
-    keepVariables(table, project);
+    if (isRescue) removeVariables(table, project, ['production']);
+    else keepVariables(table, project);
     forgetRuns(table, project);
     for (const one of [...Object.values(settingRecords), lostDataRecords]) table.remove(one, project);
     table.remove(silenceRecords, silenceKey({ type: 'application', name: project }));
