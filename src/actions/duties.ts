@@ -43,9 +43,9 @@ export function dutiesOf(
     backups: {
       isNeeded: (objects) => hasRecordOf(objects, backupRecords),
       load: async () =>
-        (await schedules.backups()).controllers(async (name, plan, signal) => {
+        (await schedules.backups()).controllers(async (run, signal) => {
           const { performBackup } = await import('./schedules/perform-backup.ts');
-          return performBackup({ ...context, dispatch }, { name, plan }, signal);
+          return performBackup({ ...context, dispatch }, run, signal);
         }),
     },
     abandonedWork: {

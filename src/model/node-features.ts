@@ -29,6 +29,14 @@ export const features = {
     node: 'the node with the data',
     until: 'The change goes on.',
   },
+  frequentBackups: {
+    since: '0.7',
+    name: '`backup schedule --every`',
+    page: 'backup.md#frequent-backups',
+    needs: 'managers',
+    until:
+      "It is refused. An older leader would remove most of these backups, and can't restore those that share an image.",
+  },
   lastCopies: {
     since: '0.7',
     name: 'a last standby copy at a shutdown',

@@ -14,6 +14,7 @@ import { type Result, runSeed } from './run-seed.ts';
 import { join, type Step } from './steps.ts';
 import { machineWith } from './volume-backups.ts';
 import { writerCases } from './writer-cases.ts';
+import { frequentCases } from './frequent-cases.ts';
 
 // Fixed sequences in which backups, standby copies and lost nodes meet. The database runs on one of two workers.
 
@@ -55,6 +56,7 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
   for (const [name, { hasStandby, step }] of Object.entries({
     ...cases,
     ...meetingCases,
+    ...frequentCases,
     ...protectionCases,
     ...planCases,
     ...recoveryCases,

@@ -23,6 +23,8 @@ export const repository = {
   /** The manifests of all backups of applications, also of removed ones. */
   manifests: [] as Manifest[],
   madeCount: 0,
+  pruneCount: 0,
+  checkCount: 0,
   uploadMs: 0,
   isAppendOnly: false,
   damage: null as string | null,
@@ -35,6 +37,8 @@ export function emptyRepository(): void {
     removed: [],
     manifests: [],
     madeCount: 0,
+    pruneCount: 0,
+    checkCount: 0,
     isAppendOnly: false,
     damage: null,
     isFailing: false,
@@ -101,6 +105,11 @@ export async function forget(own: Repository, ids: readonly string[]): Promise<v
   repository.snapshots = repository.snapshots.filter(({ id }) => !ids.includes(id));
 }
 
+export async function prune(own: Repository): Promise<void> {
+  await work(own, 'prunes');
+  repository.pruneCount += 1;
+}
+
 export async function listSnapshots(_: Repository, tag: string): Promise<Snapshot[]> {
   return repository.snapshots.filter(({ tags }) => tags.includes(tag));
 }
@@ -119,5 +128,6 @@ export async function restoreFiles(own: Repository, id: string, dir: string): Pr
 export const storedBytes = leastSpaceFor;
 
 export async function findDamage(): Promise<string | null> {
+  repository.checkCount += 1;
   return repository.damage;
 }

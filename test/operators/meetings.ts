@@ -32,7 +32,7 @@ const commands: Record<string, [DataOperation, (operator: Operator) => Promise<s
 };
 
 const onData = Object.keys(operationTexts).filter(
-  (one) => !['reading', 'removal', 'import', 'recovery'].includes(one),
+  (one) => !['reading', 'writing', 'removal', 'import', 'recovery'].includes(one),
 );
 
 export const meetingCases = Object.fromEntries([

@@ -23,16 +23,15 @@ import type { Node } from '../node.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { appOptionRecords } from '../../model/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
-import { type Command, holding, locked, requireReady } from '../data-steps/command.ts';
+import { type Command, holding, locked, requireReady, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noting, type NotingCommand } from '../data-steps/findings.ts';
-import { tidySeries } from '../data-steps/old-snapshots.ts';
 import { checkPause, noteBackup, saveWithPause } from '../data-steps/pause.ts';
 import { withCheckedPaths } from './checks.ts';
 import { ownersOn } from './owners.ts';
 import { projectOwnersOf } from './project-files.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
-import { removeOld } from './retention.ts';
+import { retentionFactsOf, tidyBackups } from './retention.ts';
 import { saveImages } from './save-images.ts';
 import { lacksData, surveyNodes } from './survey.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
@@ -41,10 +40,16 @@ import {
   applicationData,
   type ApplicationData,
 } from '../../cluster/decide/locations/application-data.ts';
+import { savingOnce } from './save-once.ts';
+import { givingWay } from './give-way.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
   readonly project: string;
   readonly user?: Principal | undefined;
+  /** For a run of a schedule with `--every`. Only the daily one saves the images anew, and prunes. */
+  readonly frequent?:
+    | { readonly isDaily: boolean; readonly onStart?: (() => void) | undefined }
+    | undefined;
 };
 type Piece = ApplicationData['pieces'][number];
 type Saving = NotingCommand & {
@@ -53,10 +58,35 @@ type Saving = NotingCommand & {
   readonly tags: readonly string[];
 };
 
+type Made = {
+  readonly variables: Archive['variables'];
+  readonly id: string;
+  readonly text: string;
+  readonly missing: readonly string[];
+};
+
 const attemptsMax = 3;
 
 /** `compose backup`. Returns the snapshot with its size, as a text. */
 export async function backUpApplication(command: Command, wanted: Wanted): Promise<string> {
+  const { project, series, frequent } = wanted;
+  const { variables, id, text, missing } = await (frequent === undefined
+    ? saveOneRevision(command, wanted)
+    : givingWay(command, project, (own) => save(noting(own), wanted)));
+  if (series !== undefined) {
+    const archive = archiveOf(command, { project, given: variables, user: wanted.user });
+    await tidyBackups(command, { archive, series, frequent, newestId: id });
+  }
+  if (missing.length === 0) return text;
+  throw new AppError({
+    code: 'DAEMON_NODE_UNREACHABLE',
+    message: `the backup was saved as snapshot ${text}, but lacks ${missing.join('; ')}`,
+    hint: `flotilla status ${project}`,
+  });
+}
+
+/** Saves the application, and begins again if that was deployed meanwhile. */
+async function saveOneRevision(command: Command, wanted: Wanted): Promise<Made> {
   const { project } = wanted;
   const revisionId = (): string | undefined => presentRevisionOf(command.context.queries, project)?.id;
   for (let attempts = 1; ; attempts += 1) {
@@ -74,13 +104,17 @@ export async function backUpApplication(command: Command, wanted: Wanted): Promi
   }
 }
 
-async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
+async function save(command: NotingCommand, wanted: Wanted): Promise<Made> {
   const { context, report } = command;
-  const { project, series } = wanted;
-  const { archive, data, missing } = await openFor(command, wanted);
+  const { project, series, frequent } = wanted;
+  using locks = new DisposableStack();
+  const { archive, data, missing } = await openFor(command, wanted, locks);
+  const beganMs = context.clock.nowMs();
+  frequent?.onStart?.();
   const id = randomHexId(context.random).slice(0, 16);
   const tags = tagsOf({ application: project, installation: archive.installation, set: id });
-  const saving = { ...command, archive, wanted, tags };
+  const saveOnce = savingOnce(archive, { tags, isSharing: frequent?.isDaily === false });
+  const saving = { ...command, archive, wanted, tags, saveOnce };
   for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
   warnOfSystemPaths(command, data);
   const survey = await surveyNodes(command, project, data.pieces);
@@ -127,6 +161,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     schedule: series?.name,
     revision: String(data.revision),
     size: String(sizeBytes),
+    ...(frequent && retentionFactsOf(made)),
   });
   const input = [Buffer.from(JSON.stringify(made))];
   const snapshot = await backUp(archive.repository, { name: manifestTag, input }, [
@@ -142,24 +177,16 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     command,
     `${isPartial ? 'partial' : 'application'}/${project}`,
     [...saved.map(([, one]) => one), ...replicaOrigins(data.pieces)],
-    { ...command.findings(), content: contentOf([...survey.pieces, ...survey.absent], images) },
+    { ...command.findings(), beganMs, content: contentOf([...survey.pieces, ...survey.absent], images) },
   );
-  if (series !== undefined)
-    await tidySeries(command, { ...series, repository: archive.variables }, () =>
-      removeOld(command, { archive, series }, snapshot.id),
-    );
-  if (!isPartial) return text;
-  throw new AppError({
-    code: 'DAEMON_NODE_UNREACHABLE',
-    message: `the backup was saved as snapshot ${text}, but lacks ${missing.join('; ')}`,
-    hint: `flotilla status ${project}`,
-  });
+  return { variables: archive.variables, id: snapshot.id, text, missing };
 }
 
-/** Finds what would make the backup fail, before anything is paused. */
+/** Finds what would make the backup fail, before anything is paused. `locks` gets that of the repository. */
 export async function openFor(
   command: Command,
   wanted: Wanted,
+  locks?: DisposableStack,
 ): Promise<{
   readonly archive: Archive;
   readonly data: ApplicationData;
@@ -196,6 +223,7 @@ export async function openFor(
     ...data.lost.map((what) => `${what}, which was lost with its node`),
   ];
   const nodeIds = reached.map((one) => one.nodeId);
+  locks?.use(await lockRepository(command, 'writing', archive.variables));
   const repositoryId = await openForBackup(archive.repository, wanted.isToCreate === true);
   await requireSameRepository(command, archive, {
     id: repositoryId,
@@ -306,7 +334,17 @@ async function saveOn(
       { ...group, purpose: 'backed up', isStopping: false, isInPlace: true, isOnlyRead: true },
       {
         work: (hold) =>
-          saveWithPause(saving, { ...wanted, hold, node, id: `Node ${node.hostname}` }, step),
+          saveWithPause(
+            saving,
+            {
+              ...wanted,
+              neverStops: wanted.frequent !== undefined,
+              hold,
+              node,
+              id: `Node ${node.hostname}`,
+            },
+            step,
+          ),
       },
     );
     saved.push(...files);

@@ -86,7 +86,9 @@ export async function chooseBackup(
     isDataOnly || isLimited(caller.user) ? withoutReadOnlyParts(whole) : withReadOnlyParts(whole);
   for (const one of saved.missing ?? []) warn(command, `the backup is partial: it lacks ${one}`);
   // NOTE: only snapshots of this application are read, whatever the manifest says.
-  const own = all.filter((one) => factOf(one, 'set') === saved.id);
+  const own = all.filter(
+    (one) => factOf(one, 'set') === saved.id || factOf(one, 'digest') !== undefined,
+  );
   const needed = [...saved.parts, ...Object.values(saved.images), { snapshot: saved.contents }].flatMap(
     (one) => one.snapshot ?? [],
   );

@@ -1,7 +1,6 @@
 import { limits } from '../../base/limits.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import { backUp } from '../../os/programs/restic.ts';
 import type { Command } from '../data-steps/command.ts';
 import {
   contentsHere,
@@ -9,24 +8,24 @@ import {
   reserveContents,
   supplyContents,
 } from '../project-files/contents.ts';
-import type { Archive } from './repository.ts';
+import type { SaveOnce } from './save-once.ts';
+import { sha256Hex } from '../../base/sha256.ts';
 
 /** Saves the contents of the files that a revision only lists. */
 export async function saveContents(
-  {
-    context,
-    archive,
-    tags,
-    signal,
-  }: Command & { readonly archive: Archive; readonly tags: readonly string[] },
+  { context, saveOnce, signal }: Command & { readonly saveOnce: SaveOnce },
   deployment: Deployment,
 ): Promise<Pick<Manifest, 'contents'>> {
   const project = deployment.project.name;
   const digests = await contentsOfDeployment(deployment);
   if (digests.length === 0) return {};
   await supplyContents(context, { project, nodeId: context.nodeId, digests, signal });
-  const input = contentsHere(context, project).read(digests);
-  return { contents: (await backUp(archive.repository, { name: 'contents', input }, tags)).id };
+  const contents = await saveOnce({
+    name: 'contents',
+    digest: sha256Hex(digests.join()),
+    read: () => contentsHere(context, project).read(digests),
+  });
+  return { contents };
 }
 
 /** Loads the contents that `saveContents` has saved onto the leader. `read` fetches a snapshot. */

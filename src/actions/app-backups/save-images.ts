@@ -1,24 +1,22 @@
 import { isAppError } from '../../base/app-error.ts';
 import type { Manifest, SavedApplication } from '../../model/backups/manifest.ts';
 import type { ImageInfo } from '../../model/container.ts';
-import { backUp } from '../../os/programs/restic.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { copyFromAnyNode } from '../images/node-images.ts';
 import { loginsOfApplication } from '../revisions/logins.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
-import type { Archive } from './repository.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import type { SaveOnce } from './save-once.ts';
 
 /** By default, only the images that no registry has. A restore asks no registry for a saved image. */
 export async function saveImages(
-  saving: Command & { readonly archive: Archive; readonly tags: readonly string[] },
+  saving: Command & { readonly saveOnce: SaveOnce },
   application: SavedApplication,
   hasAllImages: boolean,
 ): Promise<Manifest['images']> {
-  const { context, archive, tags, signal, report } = saving;
+  const { context, saveOnce, signal, report } = saving;
   const images = { ...application.images };
-  const snapshots = new Map<string, string>();
   for (const name of Object.keys({ ...application.deployment.project.services, ...images })) {
     const isNeeded = images[name]?.digest === null;
     if (!isNeeded && !hasAllImages) continue;
@@ -34,16 +32,11 @@ export async function saveImages(
     });
     if (image !== null) {
       const { id, architecture } = image;
-      const snapshot =
-        snapshots.get(id) ??
-        (
-          await backUp(
-            archive.repository,
-            { name: 'image', input: context.engine.images.save([id], signal) },
-            tags,
-          )
-        ).id;
-      snapshots.set(id, snapshot);
+      const snapshot = await saveOnce({
+        name: 'image',
+        digest: id,
+        read: () => context.engine.images.save([id], signal),
+      });
       const platform = !isNeeded && /^\w{1,20}$/.test(architecture) && { architecture };
       images[name] = { ...images[name], ...platform, id, digest: null, snapshot };
     }

@@ -12,6 +12,8 @@ import { backUpStoreTo } from '../cluster/store.ts';
 import type { ManagerContext } from '../context.ts';
 import { checkInput, repositoryOn } from '../data-steps/repository.ts';
 import { asOnePart, forgetOld, tidySeries } from '../data-steps/old-snapshots.ts';
+import { lockData } from '../../manager/data-lock.ts';
+import { repositoryClaim } from '../data-steps/command.ts';
 
 type Wanted = ValueOf<typeof backUpStoreToRepository.body.shape>;
 
@@ -23,6 +25,9 @@ export async function backUpStore(
 ): Promise<ValueOf<typeof backUpStoreToRepository.response.shape>> {
   const warnings: string[] = [];
   const warn = (one: string): void => void warnings.push(one);
+  using writing = await lockData(context, repositoryClaim('writing', wanted.repository), {
+    signal: caller.signal,
+  });
   const repository = await openForStore(context, wanted, { signal: caller.signal, warn });
   const { series } = wanted;
   const [installation] = context.queries.all('cluster').map(installationOf);
@@ -35,6 +40,7 @@ export async function backUpStore(
     const input = readPieces(path, { offset: 0, sizeBytes });
     const tags = [storeTag, ...tagsOf({ installation, schedule: series?.name })];
     const { id: snapshot } = await backUp(repository, { name: storeTag, input }, tags);
+    writing[Symbol.dispose]();
     if (series !== undefined) {
       const report = (event: ChangeEvent): void =>
         event.kind === 'warning' ? warn(event.message) : undefined;

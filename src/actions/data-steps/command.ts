@@ -40,14 +40,21 @@ export async function locked<T>(
   return await work({ ...command, signal: AbortSignal.any([command.signal, lock.cancelled]) }, lock);
 }
 
-/** No old backups are removed from a repository while a restore reads it. */
+/** No old backups are removed from a repository while a restore reads it, or a backup writes to it. */
 export function lockRepository(
   command: Pick<Command, 'context' | 'signal' | 'report'>,
-  operation: 'reading' | 'removal',
+  operation: 'reading' | 'writing' | 'removal',
   variables: Readonly<Record<string, string>>,
 ): Promise<DataLock> {
+  return lockFor(command, repositoryClaim(operation, variables));
+}
+
+export function repositoryClaim(
+  operation: Claim['operation'],
+  variables: Readonly<Record<string, string>>,
+): Claim {
   const repository = (variables['RESTIC_REPOSITORY'] ?? '').replace(/^local:|\/+$/g, '');
-  return lockFor(command, { operation, subject: `repository ${withoutLogins(repository)}` });
+  return { operation, subject: `repository ${withoutLogins(repository)}` };
 }
 
 /** Like `lockData`, and reports the wait. */

@@ -3,7 +3,12 @@ import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { SuspectedLoss } from '../../model/backups/records.ts';
-import { decideRetention, type SizedBackup, type SizedPart } from '../../model/backups/retention.ts';
+import {
+  decideRetention,
+  type SizedBackup,
+  type SizedPart,
+  decideThinning,
+} from '../../model/backups/retention.ts';
 import { factOf, inheritedSnapshot, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
@@ -24,6 +29,7 @@ export type Run = {
   readonly snapshots: readonly Snapshot[];
   readonly partsOf: (snapshot: Snapshot) => Promise<readonly SizedPart[]>;
   readonly isPruned?: boolean;
+  readonly isFrequent?: boolean;
 };
 
 /** A node before 0.4.0 reports neither of these. */
@@ -49,6 +55,7 @@ export async function forgetOld(
     snapshots,
     partsOf,
     isPruned = true,
+    isFrequent = false,
   }: Run,
 ): Promise<Tidied & { readonly expired: readonly string[] }> {
   const own = ofSchedule(snapshots, { schedule, installation }).slice(
@@ -76,7 +83,8 @@ export async function forgetOld(
       });
   }
   measured(engine).set(schedule, new Map(backups.map(({ id, parts }) => [id, parts])));
-  const { expired, kept, losses } = decideRetention(backups, { keep, newestId, skipsWeekly });
+  const decide = isFrequent ? decideThinning : decideRetention;
+  const { expired, kept, losses } = decide(backups, { keep, newestId, skipsWeekly });
   for (const [reason, ids] of kept) {
     const shortIds = ids.map((id) => id.slice(0, 8)).join(' ');
     // A command to paste must not remove the only backups of lost data.

@@ -18,6 +18,8 @@ export type Pausing = {
   readonly node: Node;
   readonly id: string;
   readonly isToStop?: boolean | undefined;
+  /** Without a still copy, the backup fails. */
+  readonly neverStops?: boolean;
   readonly maxPauseMs?: number | undefined;
 };
 
@@ -31,11 +33,11 @@ export async function saveWithPause(
   pausing: Pausing,
   step: Extract<BackupStep, { readonly kind: 'save' }>,
 ): Promise<readonly Saved[]> {
-  const { hold, node, id, isToStop = false, maxPauseMs = Infinity } = pausing;
+  const { hold, node, id, isToStop = false, neverStops = false, maxPauseMs = Infinity } = pausing;
   const isRunning = hold
     .tasks()
     .some(({ desired, status }) => desired === 'running' && status.state !== 'exited');
-  if (isRunning && !isToStop) {
+  if (neverStops || (isRunning && !isToStop)) {
     command.report(backingUp(id, 'from a still copy'));
     const {
       saved,
@@ -55,6 +57,10 @@ export async function saveWithPause(
       });
       return saved;
     }
+    if (neverStops)
+      throw backupFailure(
+        `no still copy is possible, and a schedule with --every stops no container: ${obstacle}`,
+      );
     warn(
       command,
       `the containers are stopped during the upload, because no still copy is possible: ${obstacle}`,

@@ -2,6 +2,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { lastTried, runRecords } from '../../model/git.ts';
 import { backupRecords, jobRecords, lastResult, type Run } from '../../model/schedules/schedules.ts';
 import { type Metric, metricsOf, seconds } from './metric.ts';
+import { allRunsOf } from '../../cluster/schedules/frequent-runs.ts';
 
 /** The last success and the last result of each job, backup schedule and repository. */
 export function runMetrics(queries: Queries): Metric[] {
@@ -23,18 +24,24 @@ export function runMetrics(queries: Queries): Metric[] {
         ],
       ],
     ),
-    ...metricsOf(queries.records(backupRecords), ({ key }) => ({ name: key }), [
+    ...metricsOf(
+      queries
+        .records(backupRecords)
+        .map((one) => ({ ...one, value: { ...one.value, runs: allRunsOf(queries.view(), one.key) } })),
+      ({ key }) => ({ name: key }),
       [
-        'backup_last_success_timestamp_seconds',
-        'When the last successful backup of a schedule ended.',
-        ({ value }) => lastSuccess(value.runs),
+        [
+          'backup_last_success_timestamp_seconds',
+          'When the last successful backup of a schedule ended.',
+          ({ value }) => lastSuccess(value.runs),
+        ],
+        [
+          'backup_last_run_succeeded',
+          '1 if its last run has succeeded, 0 if it has failed.',
+          ({ value }) => hasSucceeded(value.runs),
+        ],
       ],
-      [
-        'backup_last_run_succeeded',
-        '1 if its last run has succeeded, 0 if it has failed.',
-        ({ value }) => hasSucceeded(value.runs),
-      ],
-    ]),
+    ),
     ...metricsOf(queries.records(runRecords), ({ key }) => ({ project: key }), [
       [
         'git_last_success_timestamp_seconds',

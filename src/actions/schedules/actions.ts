@@ -54,6 +54,7 @@ export const scheduleActions: readonly Action[] = [
       if (backups.list().some((one) => one.name === name && one.pausedMs !== undefined))
         warnings.push(`${name} stays paused until you run: flotilla backup resume ${name}`);
       await backups.put(name, plan);
+      if (plan.everyMs !== undefined) await backups.noteUpkeep(name, { dailyMs: undefined });
       if (warnings.length > 0) warn(warnings.join('; '));
       return null;
     },

@@ -17,6 +17,8 @@ import { unattended } from '../data-steps/command.ts';
 import { allSettings, type Update, withKeptSettings } from '../../model/kept-settings.ts';
 import { backupSettings, subjectOf } from '../../model/schedules/backup-settings.ts';
 import { Owners } from '../access/owners.ts';
+import { frequencyMistake, frequencyText } from '../../model/schedules/frequency.ts';
+import { frequencyOf } from '../../cluster/schedules/frequent-runs.ts';
 
 type Named = { readonly name: string; readonly plan: BackupPlan };
 
@@ -101,7 +103,10 @@ export async function checkPlan(
   signal: AbortSignal,
 ): Promise<void> {
   checkName(name);
-  const problem = scheduleProblem(plan);
+  const problem =
+    scheduleProblem(plan) ??
+    frequencyMistake(plan) ??
+    (plan.everyMs === undefined ? null : clusterGap(context.queries.all('node'), 'frequentBackups'));
   if (problem !== null) throw refusal(problem.message, problem.hint);
   if (plan.keep < 1 || plan.keep > keepAll)
     throw refusal(
@@ -172,6 +177,7 @@ export function listed(
   storages: readonly BackupStorage[],
 ): ListedBackupSchedule {
   const { source, keep } = plan;
+  const frequency = frequencyOf(context.queries.view(), name);
   const places =
     source.kind === 'store'
       ? { source: 'store', target: source.dir }
@@ -183,7 +189,7 @@ export function listed(
   return {
     name,
     ...places,
-    schedule: scheduleText(plan),
+    schedule: frequency === null ? scheduleText(plan) : frequencyText(frequency),
     keep,
     nextMs,
     runs,

@@ -24,20 +24,27 @@ import { createNode } from '../node.ts';
 import { backUp } from '../volume-data/backup.ts';
 import { type Command, unattended } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
+import type { BackupRun } from '../../manager/schedules/backup-run.ts';
 
+const dayMs = 24 * 60 * 60_000;
 /** What follows the schedule's name in the name of a file. */
 const stampPattern = /^-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)\d{5}Z\.backup$/;
 
 /** One run of a schedule: the backup, the removal of old ones, and the check of the repository. */
 export async function performBackup(
   context: ManagerContext & { readonly dispatch: Dispatch },
-  {
-    name,
-    plan: { source, keep, skipsReadBack = false, skipsWeekly = false },
-  }: { readonly name: string; readonly plan: BackupPlan },
+  run: BackupRun,
   signal: AbortSignal,
 ): Promise<string> {
   const { nodeId, facts, clock, schedules, dispatch } = context;
+  const {
+    name,
+    plan: { source, keep, everyMs, skipsReadBack = false, skipsWeekly = false },
+  } = run;
+  const frequent =
+    everyMs === undefined ? undefined : { isDaily: isDailyRun(context, run), onStart: run.onStart };
+  if (frequent?.isDaily === true)
+    await (await schedules.backups()).noteUpkeep(name, { dailyMs: undefined });
   const notes: string[] = [];
   const warn = (warning: string): void => void notes.push(warning);
   const caller: Caller = { via: 'socket', nodeId, peer: null, token: null, onNode: null, signal, warn };
@@ -70,7 +77,11 @@ export async function performBackup(
     const { kind, name: subject, ...given } = source;
     made = await (kind === 'volume'
       ? backUp(command, subject, { ...given, series })
-      : backUpApplication(command, { ...given, series, project: subject }));
+      : backUpApplication(command, { ...given, series, frequent, project: subject }));
+  }
+  if (frequent?.isDaily === false) {
+    if (run.trigger === 'manual') warn('the daily checks have passed within the last day');
+    return [`saved as snapshot ${made}`, ...notes].join('; ');
   }
   const wasDamaged = context.queries.record(upkeepRecords, name)?.value.readBack?.damage !== undefined;
   const readBack =
@@ -102,7 +113,16 @@ export async function performBackup(
         : 'a copy of the application has started, but the backup has no data, or lacks some',
     );
   }
+  if (frequent !== undefined)
+    await (await schedules.backups()).noteUpkeep(name, { dailyMs: clock.nowMs() });
   return [`saved as snapshot ${made}`, ...notes].join('; ');
+}
+
+/** Whether a run of a frequent schedule prunes, reads back and rehearses. One by hand repeats what has failed. */
+function isDailyRun({ queries, clock }: ManagerContext, { name, trigger }: BackupRun): boolean {
+  if (trigger !== 'manual') return trigger === 'schedule';
+  const { dailyMs = 0, removalFailure, readBack } = queries.record(upkeepRecords, name)?.value ?? {};
+  return Math.abs(clock.nowMs() - dailyMs) > dayMs || (removalFailure ?? readBack?.damage) !== undefined;
 }
 
 /** Damage concerns every schedule with this repository, and voids the proofs of their restores. */

@@ -10,7 +10,7 @@ import { warn } from '../data-steps/backup-steps.ts';
 import { checkInput } from '../data-steps/repository.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
-import { type Command, holding, locked } from '../data-steps/command.ts';
+import { type Command, holding, locked, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { coveredPaths } from './covered-paths.ts';
 import { tidySeries } from '../data-steps/old-snapshots.ts';
@@ -37,6 +37,7 @@ export function backUp(command: Command, name: string, wanted: Backup): Promise<
 /** The containers only pause once the repository has accepted the password and a lock. */
 async function save(command: NotingCommand, name: string, wanted: Backup): Promise<string> {
   const { signal, report } = command;
+  using writing = await lockRepository(command, 'writing', wanted.repository);
   const { volume, node } = await openFor(command, name, wanted);
   const isOld = !supports(command.context.queries.get('node', node.id), 'weeklyBackups');
   const { isToCreate: _, isToStop, maxPauseMs, ...given } = isOld ? withFormerSeries(wanted) : wanted;
@@ -77,6 +78,7 @@ async function save(command: NotingCommand, name: string, wanted: Backup): Promi
   const { repository, series } = given;
   if (series === undefined) return snapshot + size;
   if (!isMounted(command, volume)) warn(command, `no service mounts volume ${name}`);
+  writing[Symbol.dispose]();
   await tidySeries(command, { ...series, repository }, () =>
     askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
   );

@@ -36,6 +36,10 @@ export function addBackupCommands(
     )
     .option('--snapshot <id>', 'Backup to restore (default: the last one)')
     .option(
+      '--at <time>',
+      'Restore the last backup from before this time, such as "2026-03-01 14:30", or 20m for 20 minutes ago',
+    )
+    .option(
       '--give-up',
       'Restore nothing, and stop trying to undo an earlier restore that keeps failing',
     );

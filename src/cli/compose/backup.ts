@@ -1,4 +1,9 @@
-import { backUpProject, listProjectBackups, restoreProject } from '../../api/app-backups.ts';
+import {
+  backUpProject,
+  listProjectBackups,
+  restoreProject,
+  type ProjectBackup,
+} from '../../api/app-backups.ts';
 import { humanSize } from '../../base/units.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { followRestore } from '../commands/backups/follow-restore.ts';
@@ -10,6 +15,7 @@ import { type ComposeFlags, dryRunOf } from './flags.ts';
 import { usage } from './options.ts';
 import { projectNameOf } from './project-name.ts';
 import { likelyBackup, pauseBeforeRestore } from '../commands/backups/restore-pause.ts';
+import { backupAt, restoreTimeOf } from '../commands/backups/backup-at.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -43,16 +49,19 @@ export async function restore(
     ...(Array.isArray(options['load']) && { loads: options['load'].map(String) }),
   };
   const isToGiveUp = options['giveUp'] === true;
-  if (isToGiveUp && Object.keys(chosen).length > 0)
+  const atMs = restoreTimeOf(options, context.nowMs());
+  if (isToGiveUp && (Object.keys(chosen).length > 0 || atMs !== null))
     throw usage('--give-up restores nothing, so it takes no other flag of a restore');
   const repository = isToGiveUp ? {} : await repositoryOf(options, context);
-  const body = isToGiveUp ? { isToGiveUp } : { ...repository, ...chosen };
+  const { from = project } = chosen;
+  const list = async (): Promise<readonly ProjectBackup[]> =>
+    (await context.daemon()).call(listProjectBackups, { project: from, body: repository });
+  const dated = atMs === null ? undefined : backupAt(await list(), atMs, from);
+  const body = isToGiveUp
+    ? { isToGiveUp }
+    : { ...repository, ...chosen, ...(dated && { snapshot: dated.id }) };
   if (options['pauses'] === true && context.err.isTty && !isToGiveUp && chosen.isDryRun !== true) {
-    const { from = project, snapshot } = options;
-    const all = await (
-      await context.daemon()
-    ).call(listProjectBackups, { project: String(from), body: repository });
-    const found = likelyBackup(all, typeof snapshot === 'string' ? snapshot : undefined);
+    const found = dated ?? likelyBackup(await list(), chosen.snapshot);
     if (found !== undefined) await pauseBeforeRestore(context, project, found);
   }
   const call = (client: ApiClient, signal: AbortSignal): AsyncIterable<ChangeEvent> =>

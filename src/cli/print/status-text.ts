@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { counted, humanDuration } from '../../base/units.ts';
-import { type Protection, riskText } from '../../model/backups/protection.ts';
+import { type Protection, riskText, lossText } from '../../model/backups/protection.ts';
 import { causeText, type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
 import { mountLines } from './mount-table.ts';
 import { plainLine } from './plain-text.ts';
@@ -54,16 +54,15 @@ function serverErrorTexts({
   ];
 }
 
-function protectionLines(
-  { hasData = true, unsaved, warnings = [], provedMs, risks }: Protection,
-  nowMs: number,
-  fit: FitAdvice,
-): string[] {
+function protectionLines(protection: Protection, nowMs: number, fit: FitAdvice): string[] {
+  const { hasData = true, unsaved, warnings = [], provedMs, risks } = protection;
+  const loss = lossText(protection, nowMs);
   const ofBackups = [
     `Data without a scheduled backup: ${unsaved.join(', ') || 'none'}`,
     ...(warnings.length === 0 ? [] : ['Warnings of the last backup:']),
     ...warnings.map((one) => `    ${one}`),
     `Last proved restore: ${provedMs === null ? 'never' : `${spanOf(nowMs - provedMs)} ago`}`,
+    ...(loss === null ? [] : [`A restore now would lose: ${loss}`]),
   ];
   return [
     ...(hasData || provedMs !== null || unsaved.length + warnings.length > 0 ? ofBackups : []),

@@ -20,6 +20,7 @@ import {
   jobRecords,
   lastResult,
   type Run,
+  frequentRecords,
 } from '../../model/schedules/schedules.ts';
 import { subjectOf } from '../../model/schedules/backup-settings.ts';
 import { scopedName } from '../../model/services/names.ts';
@@ -29,6 +30,7 @@ import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf, servicesOfProject } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { releaseOf } from '../decide/releases/release-outcome.ts';
+import { allRunsOf, frequencyOf } from '../schedules/frequent-runs.ts';
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'fix'>;
 
@@ -36,6 +38,7 @@ type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' |
 const queuedMsMax = 60 * 60_000;
 /** Backups are made one at a time, and a large one takes hours. */
 const backupLateMsMax = 6 * 60 * 60_000;
+const frequentLateMsMax = 30 * 60_000;
 
 /** Only jobs with a schedule: whoever starts a job by hand sees its result. */
 export function* failingJobs({ view, nowMs }: Facts): Iterable<Finding> {
@@ -122,11 +125,33 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
       (isDelayed(value)
         ? null
         : failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs: value.runs, fix })) ??
+      lateFrequentBackup(facts, name, fix) ??
       overdueBackup(facts, { ...value, name, createdMs });
     if (failure !== null) yield { ...failure, ...about, key: 'runs', severity: 'critical' };
     const loss = shrunkBackup(facts, name, source);
     if (loss !== null) yield { ...loss, ...about, severity: 'critical' };
   }
+}
+
+/** Reports two failed frequent runs in a row, or one that doesn't end. The next run makes up for a single failure. */
+function lateFrequentBackup({ view, nowMs }: Facts, name: string, fix: Finding['fix']): Failure | null {
+  const frequency = frequencyOf(view, name);
+  if (frequency === null) return null;
+  const runs = allRunsOf(view, name);
+  if (runs.filter((one) => !isOpen(one))[1]?.state === 'failed' && lastResult(runs)?.state === 'failed')
+    return failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs, fix });
+  const open = recordOf(view, frequentRecords, name)?.value.runs.find(isOpen);
+  // The first backup uploads all data.
+  const lateMsMax =
+    lastResult(runs) === undefined ? backupLateMsMax : frequency.intervalMs + frequentLateMsMax;
+  if (open === undefined || nowMs - open.timeMs <= lateMsMax) return null;
+  return {
+    kind: 'backup-overdue',
+    title: 'Backup overdue',
+    sinceMs: open.timeMs,
+    cause: `a run of ${name} has not ended after ${humanDuration((nowMs - open.timeMs) / 1000).toLowerCase()}`,
+    fix: "it has much to upload, or waits for the application's migration, restore or other backup: let that end, or cancel it",
+  };
 }
 
 function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source']): Failure | null {

@@ -8,7 +8,7 @@ import {
   recordsOf,
   removeRecord,
 } from '../../cluster/state/records.ts';
-import { allOf, type View } from '../../cluster/state/view.ts';
+import type { View } from '../../cluster/state/view.ts';
 import {
   lossRecords,
   type SuspectedLoss,
@@ -22,15 +22,20 @@ import {
   backupRecords,
   isOpen,
   type Run,
+  frequentRecords,
 } from '../../model/schedules/schedules.ts';
 import { nextTime } from './next-time.ts';
 import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from './parts.ts';
-import { maskSecrets } from '../../cluster/decide/revisions/hidden-secrets.ts';
-import { servicesUsing } from '../../cluster/decide/users.ts';
-
-/** Makes one backup, and removes old ones. Out: what it has made. */
-type PerformBackup = (name: string, plan: BackupPlan, signal: AbortSignal) => Promise<string>;
+import {
+  backupMsMax,
+  interruptedText,
+  messageLengthMax,
+  type PerformBackup,
+  withoutSecrets,
+} from './backup-run.ts';
+import { frequentBackups } from './frequent-backups.ts';
+import { allRunsOf, nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
 
 export type Backups = {
   readonly controllers: (perform: PerformBackup) => Controller[];
@@ -50,8 +55,6 @@ export type Backups = {
 };
 
 export const backupSchedulesMax = 200;
-const backupMsMax = 12 * 60 * 60_000;
-const messageLengthMax = 1_000;
 
 export function createBackups(parts: ScheduleParts): Backups {
   const { store, records, clock } = parts;
@@ -69,12 +72,13 @@ export function createBackups(parts: ScheduleParts): Backups {
     },
   };
   return {
-    controllers: (perform) => [timetable, performer(parts, perform)],
+    controllers: (perform) => [timetable, performer(parts, perform), frequentBackups(parts, perform)],
     list: () =>
       recordsOf(store.view(), backupRecords).map(({ key, value }) => ({
         ...value,
         name: key,
-        nextMs: nextBackupMs(value, now()),
+        runs: allRunsOf(store.view(), key),
+        nextMs: nextFrequentMs(store.view(), key, clock.nowMs()) ?? nextBackupMs(value, now()),
       })),
     put: (name, plan) =>
       records.write((view) => {
@@ -102,12 +106,19 @@ export function createBackups(parts: ScheduleParts): Backups {
           known?.plan.skipsReadBack !== true &&
           recordOf(view, upkeepRecords, name) !== null;
         const excused = isExcused ? [removeRecord(upkeepRecords, name)] : [];
-        return { changes: [putRecord(backupRecords, name, record), ...excused], result: undefined };
+        const ended =
+          plan.everyMs === undefined && recordOf(view, frequentRecords, name) !== null
+            ? [removeRecord(frequentRecords, name)]
+            : [];
+        return {
+          changes: [putRecord(backupRecords, name, record), ...excused, ...ended],
+          result: undefined,
+        };
       }),
     remove: (name) =>
       records.write((view) => {
         find(view, name);
-        const stored = [backupRecords, lossRecords, upkeepRecords].filter((of) =>
+        const stored = [backupRecords, lossRecords, upkeepRecords, frequentRecords].filter((of) =>
           recordOf<unknown>(view, of, name),
         );
         return { changes: stored.map((of) => removeRecord(of, name)), result: undefined };
@@ -216,14 +227,17 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
     deadlineMs: backupMsMax,
     concerns: ({ events }) => changesCollection(events, backupRecords),
     due: openRuns,
-    // Restic can't remove old snapshots from a repository while another backup writes to it.
-    hasRoom: (_, running) => running.length === 0,
+    // Backups and rehearsals take turns, to spare the machines. But a frequent schedule makes a backup at any time.
+    hasRoom: ({ name, plan, run }, running) =>
+      plan.everyMs !== undefined && run.trigger === 'manual'
+        ? running.every((one) => one.name !== name)
+        : running.length === 0,
     run: async (due, signal) => {
       const { name, plan, run } = due;
       if (run.state === 'running')
         throw new AppError({
           code: 'ENGINE_VOLUME_BACKUP',
-          message: 'it was interrupted: the leader has changed, or its daemon has restarted',
+          message: interruptedText,
           // The daemon may have been down for hours.
           isTemporary: plan.skipsMissed !== true,
         });
@@ -233,7 +247,11 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
         runs: now.runs.map((one) => (one.id === run.id ? started : one)),
       });
       if (await update(parts, name, start))
-        await end(due, { state: 'succeeded', message: await perform(name, plan, signal) }, false);
+        await end(
+          due,
+          { state: 'succeeded', message: await perform({ name, plan, trigger: run.trigger }, signal) },
+          false,
+        );
     },
     noteFailure: (due, { error, isFinal }) => {
       const message = messageOf(error);
@@ -242,17 +260,6 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
       return end(due, { state: 'failed', message }, !isFinal);
     },
   };
-}
-
-/** The result of a run quotes what its check or its dump has printed. */
-function withoutSecrets(view: View, { source }: BackupPlan, message: string): string {
-  if (!('name' in source)) return message;
-  const volumeIds = allOf(view, 'volume').flatMap(({ id, name }) => (name === source.name ? id : []));
-  const users = volumeIds
-    .flatMap((id) => servicesUsing(view, 'volumes', id))
-    .map((one) => one.projectName);
-  const projects = source.kind === 'application' ? [source.name] : [...new Set(users)];
-  return projects.reduce((shown, projectName) => maskSecrets(view, projectName, shown), message);
 }
 
 function openRuns(view: View): DueRun[] {

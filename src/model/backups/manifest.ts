@@ -31,7 +31,7 @@ export const anyReplica = 'any-replica';
 const snapshot = textLike('the ID of a snapshot', /^[0-9a-f]{8,64}$/);
 
 export type Part = ValueOf<typeof part>;
-const part = object({
+export const part = object({
   kind: oneOf('volume', 'anonymous', 'path'),
   /** The name of the volume, where the anonymous volume is mounted, or the path on the node. */
   name: text,

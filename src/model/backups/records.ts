@@ -115,6 +115,8 @@ export const lastBackupRecords = collection(
   'last-backups',
   object({
     timeMs: number,
+    /** The backup of an application has all that was written before this time. Absent before 0.7.0. */
+    beganMs: optional(number),
     origins: mapOf(text),
     isDump: optional(flag),
     /** What else it has: paths, the services with anonymous volumes, and IDs of images. Absent before 0.5.0. */
@@ -162,7 +164,14 @@ export type Upkeep = ValueOf<typeof upkeepRecords.shape>;
 /** By schedule: the outcome of what follows a backup. */
 export const upkeepRecords = collection(
   'backup-upkeep',
-  object({ removalFailure: optional(text), readBack: optional(readBack) }),
+  object({
+    removalFailure: optional(text),
+    readBack: optional(readBack),
+    /** With `--every`: when old backups were last thinned out. */
+    thinnedMs: optional(number),
+    /** With `--every`: when the last daily run has ended, unless it has failed, or the plan has changed since. */
+    dailyMs: optional(number),
+  }),
 );
 
 /** By application: a restore has made it as a copy of `from`. `schedule`: it only exists for that one's rehearsal. */

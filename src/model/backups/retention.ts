@@ -1,6 +1,7 @@
 import { humanSize } from '../../base/units.ts';
 import { type DataSize, hasStartedOver, isEmptied } from '../data/data-loss.ts';
 import type { SuspectedLoss } from './records.ts';
+import { keepAll } from '../schedules/schedules.ts';
 
 /** A backup of any kind. That of a volume or of the store has one part. */
 export type SizedBackup = {
@@ -32,6 +33,12 @@ export type Retention = {
   readonly losses: readonly SuspectedLoss[];
 };
 
+type Keeping = {
+  readonly keep: number;
+  readonly newestId: string;
+  readonly skipsWeekly?: boolean | undefined;
+};
+
 type Neighbours = {
   readonly before: SizedBackup | undefined;
   readonly next: SizedBackup;
@@ -44,7 +51,11 @@ const smallPartBytes = 1024 * 1024;
 const lossesMax = 20;
 const weeksKept = 4;
 const hourMs = 60 * 60_000;
-const weekMs = 7 * 24 * hourMs;
+const dayMs = 24 * hourMs;
+const weekMs = 7 * dayMs;
+/** A frequent schedule keeps all backups of this time, and then one for each of these hours. */
+const recentMs = 6 * hourMs;
+const hoursKept = 48;
 /** A Monday. */
 const firstWeekMs = Date.UTC(1970, 0, 5);
 
@@ -54,11 +65,7 @@ const firstWeekMs = Date.UTC(1970, 0, 5);
  */
 export function decideRetention(
   all: readonly SizedBackup[],
-  {
-    keep,
-    newestId,
-    skipsWeekly = false,
-  }: { readonly keep: number; readonly newestId: string; readonly skipsWeekly?: boolean | undefined },
+  { keep, newestId, skipsWeekly = false }: Keeping,
 ): Retention {
   const newest = all.findLast(({ id }) => id.startsWith(newestId));
   const expired: string[] = [];
@@ -87,6 +94,62 @@ export function decideRetention(
     else if (!weekly.includes(backup)) expired.push(id);
   }
   return { expired, kept, losses };
+}
+
+/**
+ * The same for a frequent schedule, whose `keep` counts days. Of the backups from before a restore or a loss, only the
+ * last one stays for that reason: older ones are compared with that one, and are thinned out as usual.
+ */
+export function decideThinning(all: readonly SizedBackup[], keeping: Keeping): Retention {
+  const newest = all.findLast(({ id }) => id.startsWith(keeping.newestId));
+  const expired: string[] = [];
+  const kept = new Map<string, string[]>();
+  const losses: SuspectedLoss[] = [];
+  if (newest === undefined) return { expired, kept, losses };
+  const older = all.filter((one) => one !== newest).toReversed();
+  const regular = keptByAge(older, newest, keeping);
+  let reference = newest;
+  for (const [index, backup] of older.entries()) {
+    const { id, parts, isInherited = false } = backup;
+    const neighbours = { before: older[index + 1], next: older[index - 1] ?? newest, newest };
+    const suspects = parts.filter(
+      (one) =>
+        lossOf(one, { ...neighbours, newest: reference }) !== null && !isRotating(one, neighbours),
+    );
+    const [loss, ...more] = suspects.flatMap((one) => lossOf(one, neighbours) ?? []);
+    if (loss !== undefined && losses.length < lossesMax)
+      losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
+    const [reason = loss?.cause] = parts.flatMap((one) => reasonToKeep(one, parts, reference) ?? []);
+    if (reason !== undefined) reference = backup;
+    if (isInherited || regular.has(backup)) continue;
+    if (reason === undefined) expired.push(id);
+    else kept.set(reason, [...(kept.get(reason) ?? []), id]);
+  }
+  return { expired, kept, losses };
+}
+
+/** The recent backups, and the last one of each hour, day and week. Hours and days without a backup don't count. */
+function keptByAge(
+  older: readonly SizedBackup[],
+  newest: SizedBackup,
+  { keep, skipsWeekly = false }: Keeping,
+): Set<SizedBackup> {
+  if (keep === keepAll) return new Set(older);
+  const lastOfEach = (some: readonly SizedBackup[], spanMs: number, count: number): SizedBackup[] =>
+    [...Map.groupBy(some, ({ timeMs = 0 }) => Math.floor(timeMs / spanMs)).values()]
+      // The first of them is not over yet.
+      .slice(0, count + 1)
+      .flatMap((own) => own.slice(0, 1));
+  // A partial backup pushes out no complete one.
+  const complete = older.filter((one) => one.isPartial !== true);
+  return new Set([
+    ...older.filter(({ timeMs = 0 }) => (newest.timeMs ?? 0) - timeMs <= recentMs),
+    ...[older, complete].flatMap((some) => [
+      ...lastOfEach(some, hourMs, hoursKept),
+      ...lastOfEach(some, dayMs, keep),
+    ]),
+    ...(skipsWeekly ? [] : weeklyAmong(older, newest)),
+  ]);
 }
 
 /**

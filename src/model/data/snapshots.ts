@@ -21,7 +21,12 @@ export type SnapshotFacts = {
   readonly set?: string | undefined;
   /** `COUNT:OLDEST:NEWEST`: how many files it has, and when they were last changed. */
   readonly times?: string | undefined;
-  /** Of the manifest of such a backup. */
+  /** Of an image, or of the contents of a project's files. Frequent backups share such snapshots. */
+  readonly digest?: string | undefined;
+  /** Of the manifest of a frequent backup: `ID:ID` of the snapshots that it may share, and its encoded parts. */
+  readonly shares?: string | undefined;
+  readonly parts?: string | undefined;
+  /** Of every manifest. */
   readonly revision?: string | undefined;
   readonly size?: string | undefined;
 };

@@ -1,5 +1,6 @@
 import type { Settings } from '../kept-settings.ts';
-import type { BackupPlan } from './schedules.ts';
+import { type BackupPlan, keepAll } from './schedules.ts';
+import { counted } from '../../base/units.ts';
 
 export const keepUsual = 7;
 
@@ -8,6 +9,7 @@ type Kind = BackupPlan['source']['kind'];
 /** The settings of a schedule: each one's flag, its path in the plan, and the sources that take it if not all do. */
 const rows: readonly (readonly [flag: string, path: string, kinds?: readonly Kind[]])[] = [
   ['timezone', 'timezone'],
+  ['every', 'everyMs', ['application']],
   ['skip-missed', 'skipsMissed'],
   ['skip-read-back', 'skipsReadBack', ['application', 'volume', 'store-snapshot']],
   ['skip-weekly', 'skipsWeekly'],
@@ -38,4 +40,10 @@ export function rehearsalText(plan: BackupPlan | undefined): string {
   const { rehearsal } = plan.source;
   if (rehearsal === undefined) return 'no';
   return rehearsal.check === undefined ? 'yes' : `with a check in ${rehearsal.check.service}`;
+}
+
+/** `all`, `7`, or `7 days` for a frequent schedule. */
+export function keepText(keep: number, plan: BackupPlan | undefined): string {
+  if (keep === keepAll) return 'all';
+  return plan?.everyMs === undefined ? String(keep) : counted(keep, 'day');
 }

@@ -86,10 +86,13 @@ export const backupPlan = named(
     'With a `keep` of 10000, nothing is removed. `skipsReadBack`: the repository is not checked. ' +
     '`skipsWeekly`: no backup is kept for each of the last four weeks. ' +
     '`rehearsal`: each backup is restored into an isolated copy, in which `check` runs. ' +
+    '`everyMs`: an application also gets a backup at this interval; `keep` then counts days, and only the run of ' +
+    '`cron` prunes, reads back and rehearses. ' +
     'The kind `store` writes files, and `store-snapshot` uses a repository.',
   object({
     cron: text,
     timezone: optional(text),
+    everyMs: optional(integer),
     keep: integer,
     skipsMissed: optional(flag),
     skipsReadBack: optional(flag),
@@ -129,3 +132,11 @@ const backupRecord = object({
 
 /** By the name of the schedule. */
 export const backupRecords = collection('backup-schedules', backupRecord);
+
+export type FrequentRecord = ValueOf<typeof frequentRecords.shape>;
+
+/** By schedule: the runs of `everyMs`, and for how long the last ones have worked. Both begin with the newest. */
+export const frequentRecords = collection(
+  'frequent-backups',
+  object({ runs: listOf(runShape), costsMs: listOf(number) }),
+);

@@ -82,12 +82,17 @@ export async function backUp(
   tags: readonly string[],
 ): Promise<{ readonly id: string; readonly sizeBytes: number }> {
   const argv = ['backup', '--json', '--quiet', `--host=${host}`, `--tag=${tags.join(',')}`];
+  // A stream is always read whole. With `--force`, restic doesn't search all snapshots for its parent.
   const printed =
     'dir' in source
       ? await restic(repository, [...argv, `--exclude=${keptEntriesGlob}`, source.name], {
           cwd: source.dir,
         })
-      : await restic(repository, [...argv, '--stdin', `--stdin-filename=${source.name}`], source);
+      : await restic(
+          repository,
+          [...argv, '--force', '--stdin', `--stdin-filename=${source.name}`],
+          source,
+        );
   const id = /"snapshot_id":"(\w+)"/.exec(printed)?.[1];
   if (id === undefined) throw resticFailure(repository, 'restic has made no snapshot');
   return {
@@ -112,6 +117,11 @@ export async function forget(
   const left = await restic(repository, ['list', 'snapshots', '--no-lock']);
   if (ids.some((id) => left.includes(id)))
     throw resticFailure(repository, 'the repository has refused to remove a snapshot');
+}
+
+/** Frees the space of snapshots that were removed without that. */
+export async function prune(repository: Repository): Promise<void> {
+  await pastLocks(repository, () => restic(repository, ['prune', '--quiet'], { mayBeIdle: true }));
 }
 
 /** The size of the data that all snapshots need. */

@@ -15,7 +15,9 @@ describe.skipIf(!hasMicromamba)("the guide's jobs, backups, staging and team", {
   });
 
   test('back up to S3, and restore', async () => {
-    const printed = await follow(partOf('backups', { to: 'When all servers are lost' }));
+    const printed = await follow(
+      partOf('backups', { to: 'When all servers are lost' }).replace(/--at '.*'/, '--at 0s'),
+    );
     backupPassword = /not shown again: (\S+)/.exec(printed)[1];
     expect(readFileSync(join(machines()[2].dir, 'orders.sql'), 'utf8')).toContain('teapot');
     await expectDataOn(0);

@@ -239,9 +239,19 @@ test('a refused schedule keeps its input, and the application is restored from a
       .getByText(isRehearsed ? 'yes' : 'no', { exact: true })
       .waitFor();
   }
+  for (const [fields, shown] of [
+    [{ 'Minutes between backups': '30' }, 'every 30 minutes'],
+    [{ 'Backups to keep': '9' }, 'keeps 9 days'],
+    [{ 'Minutes between backups': '' }, '0 4 * * * (Europe/Paris)'],
+  ] as const) {
+    await press(page, 'Edit schedule nightly');
+    await fill(fields);
+    await submit('Save');
+    await row(shown).waitFor();
+  }
   await inWeb('echo second >/data/docs/note');
   await page.goto('/applications/shop/backups');
-  await page.getByRole('table', { name: 'Backups', exact: true }).getByText('nightly').waitFor();
+  await page.getByRole('table', { name: 'Backups', exact: true }).getByText('nightly').first().waitFor();
   for (const text of [
     'Data without a scheduled backup: none',
     'Last proved restore: never',

@@ -45,6 +45,7 @@ AppOptions: dir port buildCommand startCommand migrateCommand volumes databases
 CacheUsage: id kind title sizeBytes createdMs usedMs isShared
 CertificateStatus: source state expiresMs renewsMs problem
 CertificateStatus.problem: message hint
+BackupFrequency: everyMs intervalMs
 ClusterStatus: applications problems nodes silences serverErrors protection mounts
 ClusterStatus.applications: name running desired ready urls isInMaintenance isUnknown
 ClusterStatus.mounts: name kind services nodes
@@ -171,7 +172,7 @@ Project.volumes: name driver driver_opts external labels
 ProjectLogEvent: kind names container service stream time text isPartial exitCode isRestarting node
 ProjectPermits: project permits
 ProjectSummary: name workingDir configFiles
-Protection: hasData unsaved warnings provedMs risks
+Protection: hasData unsaved warnings provedMs savedMs frequency risks
 Protection.risks: node cause remedy defeatsFailover
 Revision: number deployedMs isPresent commit result user subject author run upload restores restoredFrom
   dataRestores adoptedFrom failedService trialEndsMs hasNewCode newSettings changes

@@ -8,8 +8,8 @@ import {
   runBackupSchedule,
 } from '../../../api/schedules.ts';
 import { AppError } from '../../../base/app-error.ts';
-import { rehearsalText } from '../../../model/schedules/backup-settings.ts';
-import { keepAll, type Run } from '../../../model/schedules/schedules.ts';
+import { keepText, rehearsalText } from '../../../model/schedules/backup-settings.ts';
+import type { Run } from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
 import { formatFlag, usage } from '../../compose/options.ts';
 import { type CliContext, ExitWith } from '../../context.ts';
@@ -103,7 +103,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     Source: one.source,
     Target: one.target,
     Schedule: one.schedule,
-    Keep: one.keep === keepAll ? 'all' : String(one.keep),
+    Keep: keepText(one.keep, one.plan),
     ...timetableCells(one, context.nowMs()),
     ...(one.pausedMs === undefined ? {} : { Next: 'paused' }),
     Rehearses: rehearsalText(one.plan),

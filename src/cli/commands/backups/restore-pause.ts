@@ -24,6 +24,11 @@ export function likelyBackup(
 ): ProjectBackup | undefined {
   if (snapshot !== undefined)
     return all.find(({ id }) => id.startsWith(snapshot) || snapshot.startsWith(id));
-  const own = all.some((one) => one.isOwn) ? all.filter((one) => one.isOwn) : all;
+  const own = ownOrAll(all);
   return own.find((one) => one.isPartial !== true) ?? own[0];
+}
+
+/** The backups of this cluster, or all if it has made none. */
+export function ownOrAll(all: readonly ProjectBackup[]): readonly ProjectBackup[] {
+  return all.some((one) => one.isOwn) ? all.filter((one) => one.isOwn) : all;
 }

@@ -20,6 +20,9 @@ import { findLink } from '../../application/links.ts';
 import { listProjects } from '../../../api/projects.ts';
 import { isTyped } from '../../is-typed.ts';
 import { forShell } from '../../application/hints.ts';
+import { durationMs } from '../../../base/duration.ts';
+import { frequencyFor, frequencyText } from '../../../model/schedules/frequency.ts';
+import { scheduleText } from '../../../model/schedules/cron.ts';
 
 type Source = BackupPlan['source'];
 
@@ -41,8 +44,15 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
           '--cron <expression>',
           `Minute, hour, day of the month, month and day of the week (default: "${nightly}")`,
         )
+        .option(
+          '--every <duration>',
+          'Back up an application this often, such as 5m. --cron is then the time of the daily checks',
+        )
         .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
-        .option('--keep <count>', 'Number of backups to keep, or "all" (default: 7)')
+        .option(
+          '--keep <count>',
+          'Number of backups to keep (with --every: of daily ones), or "all" (default: 7)',
+        )
         .option('--skip-weekly', "Don't also keep one backup for each of the last four weeks")
         .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
@@ -103,7 +113,11 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   await context.out.write(`${name}\n`);
   if (!hasSubject && present !== undefined && source.kind === 'application')
     await context.err.write(`Changed the existing schedule of the application ${source.name}.\n`);
-  if (cron === undefined)
+  if (plan.everyMs !== undefined)
+    await context.err.write(
+      `It makes a backup ${frequencyText(frequencyFor(plan.everyMs, []))}. Its daily checks run at ${scheduleText(plan)}.\n`,
+    );
+  else if (cron === undefined)
     await context.err.write(
       `It runs every night at 03:00 ${plan.timezone ?? 'UTC'}. To choose another time, add --cron.\n`,
     );
@@ -191,9 +205,17 @@ function settingValuesOf(options: Parsed['options']): Readonly<Record<string, un
     ...options,
     ...texts,
     check,
+    every: everyMsOf(options),
     [optionKeyOf('rehearse')]: rehearsal,
     maxPause: pauseOf(options).maxPauseMs,
   };
+}
+
+function everyMsOf(options: Parsed['options']): number | undefined {
+  const { every } = given(options, { every: 'every' });
+  const everyMs = every === undefined ? undefined : durationMs(every);
+  if (everyMs === null) throw usage(`--every takes a duration such as 5m, not "${every}"`);
+  return everyMs;
 }
 
 function checkOf(options: Parsed['options']): RehearsalPlan['check'] {

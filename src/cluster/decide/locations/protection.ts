@@ -5,7 +5,7 @@ import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
-import { recordOf } from '../../state/records.ts';
+import { recordOf, recordsOf } from '../../state/records.ts';
 import {
   allOf,
   servicesOfProject,
@@ -26,6 +26,8 @@ import { volumesOf } from './groups.ts';
 import { projectPathsOf } from './path-volumes.ts';
 import { usersOf } from './rescue.ts';
 import { unsavedOf } from './unsaved.ts';
+import { backupRecords } from '../../../model/schedules/schedules.ts';
+import { frequencyOf } from '../../schedules/frequent-runs.ts';
 
 type Risk = Pick<Protection['risks'][number], 'cause' | 'remedy'> & { readonly isLasting?: boolean };
 
@@ -66,7 +68,26 @@ export function protectionOf(view: View, projectName: string): Protection {
   const provedMs = hasData ? provedMsOf(view, projectName, all) : null;
   // Who runs an application without data on one machine knows that it needs that machine.
   const isObvious = !hasData && nodes.length === 1;
-  return { hasData, ...unsavedOf(view, projectName, all), provedMs, risks: isObvious ? [] : risks };
+  return {
+    hasData,
+    ...unsavedOf(view, projectName, all),
+    ...(hasData && lastBackupOf(view, projectName)),
+    provedMs,
+    risks: isObvious ? [] : risks,
+  };
+}
+
+/** How recent the last backup of an application with a schedule is, and how often it gets one. */
+function lastBackupOf(view: View, projectName: string): Pick<Protection, 'savedMs' | 'frequency'> {
+  const last = recordOf(view, lastBackupRecords, `application/${projectName}`)?.value;
+  const schedules = recordsOf(view, backupRecords).filter(
+    ({ value }) => value.plan.source.kind === 'application' && value.plan.source.name === projectName,
+  );
+  if (last === undefined || schedules.length === 0) return {};
+  const [frequency] = schedules
+    .flatMap(({ key, value }) => (value.pausedMs === undefined ? (frequencyOf(view, key) ?? []) : []))
+    .toSorted((a, b) => a.intervalMs - b.intervalMs);
+  return { savedMs: last.beganMs ?? last.timeMs, ...(frequency && { frequency }) };
 }
 
 /** A restore proves nothing about a later application with the same name, which has other services and data. */

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { getStatus } from '../../../api/status.ts';
-import { riskText } from '../../../model/backups/protection.ts';
+import { riskText, lossText } from '../../../model/backups/protection.ts';
 import { useQuery } from '../../data/query.ts';
 import { Ago } from '../../parts/marks.tsx';
 import { Section } from '../../parts/page.tsx';
@@ -9,6 +9,7 @@ export function Protection({ project }: { readonly project: string }): ReactNode
   const protection = useQuery(getStatus, { project }, { everyMs: 15_000 }).data?.protection;
   if (protection === undefined) return null;
   const { unsaved, warnings = [], provedMs, risks } = protection;
+  const loss = lossText(protection, Date.now());
   return (
     <Section title="Protection">
       <p>
@@ -22,6 +23,11 @@ export function Protection({ project }: { readonly project: string }): ReactNode
       <p>
         <strong>Last proved restore:</strong> {provedMs === null ? 'never' : <Ago timeMs={provedMs} />}
       </p>
+      {loss !== null && (
+        <p>
+          <strong>A restore now would lose:</strong> {loss}
+        </p>
+      )}
       <p>
         <strong>Nodes that it can't do without:</strong> {risks.map(riskText).join('; ') || 'none'}
       </p>

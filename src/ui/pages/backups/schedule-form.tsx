@@ -21,6 +21,7 @@ import { DumpFields, dumpOf } from './dump-fields.tsx';
 import { RehearsalFields, rehearsalOf } from './rehearsal-fields.tsx';
 import { repositoryOf, StorageChoice } from './storage-choice.tsx';
 import { saveStorage, StorageFields } from './storages.tsx';
+import { minuteMs } from '../../../model/schedules/frequency.ts';
 
 /** With `project`, only that application and its volumes are offered. */
 type Props = { readonly project?: string | undefined };
@@ -73,7 +74,9 @@ export function EditSchedule({
     const chosen = await bodyOf(form, source);
     // A schedule may have newer keys than its storage, so it only gets those of another one.
     const body = chosen.storage === storage ? { plan: chosen.plan } : chosen;
-    await client.call(putBackupSchedule, { name, update: true, reset: emptied(source), body });
+    const isSlowed = plan.everyMs !== undefined && chosen.plan.everyMs === undefined;
+    const reset = [...emptied(source), ...(isSlowed ? ['every'] : [])];
+    await client.call(putBackupSchedule, { name, update: true, reset, body });
   };
   return (
     <DialogButton
@@ -85,6 +88,7 @@ export function EditSchedule({
       onConfirm={(form) => startChange(`Change ${name}`, save(form))}
     >
       <TimeFields plan={plan} />
+      {present.kind === 'application' && <IntervalField everyMs={plan.everyMs} />}
       {present.kind === 'application' && <RehearsalFields present={present.rehearsal} />}
       {present.kind === 'volume' && <DumpFields verb="print" present={present} />}
       {present.kind === 'store' ? (
@@ -158,6 +162,7 @@ function ScheduleFields({ project }: Props): ReactNode {
       <MoreFields title="Time and other settings (by default, now and each night at 03:00)">
         <NameField project={project} />
         <TimeFields />
+        {kind === 'application' && <IntervalField />}
         {kind === 'application' && <RehearsalFields present={{}} />}
         {kind === 'volume' && <DumpFields verb="print" />}
         <Choice name="runNow" defaultChecked>
@@ -208,9 +213,25 @@ function TimeFields({ plan }: { readonly plan?: BackupPlan }): ReactNode {
   );
 }
 
+function IntervalField({ everyMs }: { readonly everyMs?: number | undefined }): ReactNode {
+  return (
+    <Field
+      label="Minutes between backups"
+      name="every"
+      type="number"
+      min={1}
+      max={60}
+      defaultValue={everyMs === undefined ? '' : everyMs / minuteMs}
+      about="Optional. The settings above then apply to one daily backup with its checks."
+    />
+  );
+}
+
 /** Stores a new storage first. */
 async function bodyOf(form: FormData, source: Source) {
+  const everyMs = Number(form.get('every')) * minuteMs;
   const plan: BackupPlan = {
+    ...(everyMs > 0 && { everyMs }),
     cron: fieldOf(form, 'cron'),
     timezone: fieldOf(form, 'timezone').trim(),
     keep: form.has('keep') ? Number(fieldOf(form, 'keep')) : keepAll,

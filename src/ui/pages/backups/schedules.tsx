@@ -1,8 +1,8 @@
 import { Archive } from 'lucide-react';
 import type { ReactNode } from 'react';
 import * as api from '../../../api/schedules.ts';
-import { rehearsalText } from '../../../model/schedules/backup-settings.ts';
-import { isOpen, keepAll, runText } from '../../../model/schedules/schedules.ts';
+import { keepText, rehearsalText } from '../../../model/schedules/backup-settings.ts';
+import { isOpen, runText } from '../../../model/schedules/schedules.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { type Result, useQuery } from '../../data/query.ts';
@@ -70,7 +70,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
           cell: (one) => (
             <>
               <span title={one.target}>{one.storage ?? one.target}</span>{' '}
-              <small>keeps {one.keep === keepAll ? 'all' : one.keep}</small>
+              <small>keeps {keepText(one.keep, one.plan)}</small>
             </>
           ),
         },

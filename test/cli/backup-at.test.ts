@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { backupAt, restoreTimeOf } from '../../src/cli/commands/backups/backup-at.ts';
+
+const msOf = (time: string) => Date.parse(`2026-03-01T${time}Z`);
+const all = [
+  { id: 'new', timeMs: msOf('14:30:00.400'), isOwn: true },
+  { id: 'partial', timeMs: msOf('14:25'), isOwn: true, isPartial: true },
+  { id: 'old', timeMs: msOf('14:20'), isOwn: true },
+  { id: 'staging', timeMs: msOf('10:00'), isOwn: false },
+];
+const choose = (options) => backupAt(all, restoreTimeOf(options, msOf('15:00')), 'shop').id;
+
+test.for([
+  ['2026-03-01T14:30:00Z', 'new'],
+  ['2026-03-01T15:29:59+01:00', 'old'],
+  ['20m', 'new'],
+  ['40m', 'old'],
+])('--at %s takes the %s backup', ([at, id]) => {
+  expect(choose({ at })).toBe(id);
+});
+
+test.for([
+  [{ at: '2h' }, 'its oldest one is of 2026-03-01T14:20:00Z'],
+  [{ at: '2026-03-01T16:00Z' }, 'is in the future'],
+  [{ at: 'noon' }, '--at takes a time'],
+  [{ at: '' }, '--at takes a time'],
+  [{ at: '5m', snapshot: 'old' }, 'give one of them'],
+])('%o is refused', ([options, message]) => {
+  expect(() => choose(options)).toThrow(message);
+});
