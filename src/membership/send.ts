@@ -63,7 +63,10 @@ export function sendOver(transport: HttpTransport, { name, hasToken = false, onN
         return body;
       case 'connection':
         return async (socket: Duplex, head: Uint8Array) =>
-          splice(socket, head, { ...response.switched(), name });
+          splice(socket, head, {
+            ...response.switched(),
+            name: onNode === undefined ? name : `${name}, or to the leader in between,`,
+          });
     }
   };
 }

@@ -76,13 +76,15 @@ export async function runStep<Result>(
 
 function resultOf<Result>({ hostname }: Node, shape: Shape<Result>, text: unknown): Result {
   const end: unknown = typeof text === 'string' ? JSON.parse(text) : null;
-  if (isRecord(end) && end['error'] !== undefined) throw errorFromEnvelope(end);
+  const error = isRecord(end) && end['error'] !== undefined ? errorFromEnvelope(end) : null;
+  // A transport blames the far end for a lost connection, although the leader may be the one that is cut off.
+  if (error !== null && error.code !== 'WIRE_LOST') throw error;
   const parsed = parseTolerant(shape, isRecord(end) ? end['result'] : null, 'result');
   if (parsed.kind === 'parsed') return parsed.value;
   throw new AppError({
     code: 'WIRE_LOST',
     message: `the connection between the leader and node ${hostname} was lost`,
-    hint: 'to see which of the two has failed: flotilla status',
+    hint: 'to see which node has failed: flotilla status',
   });
 }
 
