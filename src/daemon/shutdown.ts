@@ -86,7 +86,9 @@ async function awaitLastCopies(
     progress = await announce({
       isStopping: true,
       ...(isUnderstood && { hasStoppedWriters: true }),
-    }).catch((error: unknown) => void log.warn('daemon.shutdown-step-failed', { error: String(error) }));
+    }).catch((error: unknown): undefined => {
+      log.warn('daemon.shutdown-step-failed', { error: String(error) });
+    });
     failures = progress === undefined ? failures + 1 : 0;
     const count = progress?.copyingCount;
     if (count === undefined ? areCopiedSince(projects, stoppedMs) : count === 0) return true;

@@ -13,7 +13,7 @@ const trusted = {
   'they define a parser': 'base/record base/shape api/json-lines wire/request-body',
   'the text has been counted': 'api/json-lines*2 wire/request-body actions/git/uploads/receive-upload',
   'Flotilla has written the text': `
-    actions/app-backups/repository actions/git/uploads/receive-upload actions/history/tables actions/scans/scanner
+    actions/app-backups/repository actions/app-backups/retention actions/git/uploads/receive-upload actions/history/tables actions/scans/scanner
     agent/memory agent/pull-logins agent/receipts agent/secret-file cluster/decide/revisions/kept-source
     engine/build/build-store engine/container/device-settings engine/container/stored-spec
     engine/container/stored-state engine/image/image-index engine/image/layer-record engine/logs/previous-logs

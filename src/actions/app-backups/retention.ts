@@ -65,7 +65,10 @@ export function retentionFactsOf(made: Manifest): SnapshotFacts {
 }
 
 async function partsOf(archive: Archive, manifest: Snapshot): Promise<readonly Part[]> {
-  const tag = Buffer.from(factOf(manifest, 'parts') ?? '', 'base64url').toString();
+  const tag = Buffer.from(
+    factOf(manifest, 'parts')?.slice(0, tagLengthMax) ?? '',
+    'base64url',
+  ).toString();
   const parsed = parseJsonText(listOf(partShape), tag, 'parts');
   return parsed.kind === 'parsed'
     ? parsed.value
