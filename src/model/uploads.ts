@@ -44,11 +44,18 @@ export const listingChange: Shape<ListingChange> = object({
 
 export type Group = { readonly entries: readonly UploadEntry[]; readonly digest: string };
 
-/** Sorts a listing into `groupCount` groups. The order of the listing doesn't matter. */
-export function groupsOf(entries: readonly UploadEntry[], sha256: (text: string) => string): Group[] {
+/** Sorts a listing into `groupCount` groups. The order of the listing doesn't matter. Unchanged `former` groups stay. */
+export function groupsOf(
+  entries: readonly UploadEntry[],
+  sha256: (text: string) => string,
+  former: readonly Group[] = [],
+): Group[] {
   const byNumber = Map.groupBy(entries, ({ name }) => groupNumberOf(name));
   return Array.from({ length: groupCount }, (_, number) => {
-    const own = (byNumber.get(number) ?? []).sort((a, b) => compareText(a.name, b.name));
+    const [own, known] = [byNumber.get(number) ?? [], former[number]];
+    if (known?.entries.length === own.length && own.every((one, at) => one === known.entries[at]))
+      return known;
+    own.sort((a, b) => compareText(a.name, b.name));
     const lines = own.map(({ name, kind, digest }) => `${name}\0${kind}\0${digest}\0`);
     return { entries: own, digest: sha256(lines.join('')) };
   });
@@ -127,6 +134,7 @@ export function listingProblem(entries: readonly UploadEntry[]): string | null {
 function nameExcess(name: string): string | null {
   if (name.length > nameCharsMax) return `has more than ${nameCharsMax} characters`;
   // A character has at most three bytes.
+  if (3 * name.length <= partBytesMax) return null;
   const isTooLong = (part: string): boolean =>
     3 * part.length > partBytesMax && encoder.encode(part).length > partBytesMax;
   return name.split('/').some(isTooLong) ? `has a name of more than ${partBytesMax} bytes` : null;

@@ -34,6 +34,16 @@ const types: Readonly<Record<TarKind, string>> = {
   dir: '5',
   fifo: '6',
 };
+/** A header whose numbers are all 0: mode, owner, group, size, time, checksum and device. */
+const emptyHeader = Buffer.alloc(tarBlockBytes);
+const zeros = (...widths: number[]): string => widths.map((one) => `${'0'.repeat(one)}\0`).join('');
+emptyHeader.write(`${zeros(7, 7, 7, 11, 11, 6)} `, 100);
+emptyHeader.write('ustar\x0000', 257);
+emptyHeader.write(zeros(7, 7), 329);
+/** The checksum is calculated with spaces in its own field. */
+const emptyHeaderSum = Buffer.from(emptyHeader)
+  .fill(0x20, 148, 156)
+  .reduce((sum, one) => sum + one, 0);
 const nameBytesMax = 100;
 /** The largest numbers that fit into 7 and 11 octal digits. */
 const shortMax = 0o7777777;
@@ -103,32 +113,31 @@ function ustar(
   own: { readonly type: string; readonly path: Uint8Array; readonly sizeBytes: number },
 ): Buffer {
   const block = Buffer.allocUnsafe(tarBlockBytes);
-  block.fill(0);
-  // NOTE: digit by digit, because a header for each of thousands of files adds up.
+  block.set(emptyHeader);
+  // NOTE: it only touches the bytes that differ, because a header for each of thousands of files adds up.
+  let sum = emptyHeaderSum;
   const octal = (value: number, at: number, digits: number): void => {
-    let rest = value;
-    for (let place = at + digits - 1; place >= at; place -= 1) {
-      block[place] = 0x30 + (rest % 8);
+    for (let place = at + digits - 1, rest = value; place >= at && rest > 0; place -= 1) {
+      block[place] = 0x30 + (rest & 7);
+      sum += rest & 7;
       rest = Math.floor(rest / 8);
     }
   };
-  block.set(own.path.subarray(0, nameBytesMax), 0);
+  const name = (bytes: Uint8Array, at: number): void => {
+    for (let place = 0; place < Math.min(bytes.length, nameBytesMax); place += 1)
+      sum += block[at + place] = bytes[place] ?? 0;
+  };
+  name(own.path, 0);
   octal(entry.mode, 100, 7);
   octal(entry.uid > shortMax ? 0 : entry.uid, 108, 7);
   octal(entry.gid > shortMax ? 0 : entry.gid, 116, 7);
   octal(own.sizeBytes > longMax ? 0 : own.sizeBytes, 124, 11);
   octal(isPlainTime(entry.modified) ? entry.modified.seconds : 0, 136, 11);
-  block.write(own.type, 156, 'latin1');
-  block.set(entry.linkTarget.subarray(0, nameBytesMax), 157);
-  block.write('ustar\x0000', 257, 'latin1');
+  sum += block[156] = own.type.charCodeAt(0);
+  name(entry.linkTarget, 157);
   octal(entry.device.major, 329, 7);
   octal(entry.device.minor, 337, 7);
-  // The checksum is calculated with spaces in its own field.
-  block.fill(0x20, 148, 156);
-  let sum = 0;
-  for (let at = 0; at < tarBlockBytes; at += 1) sum += block[at] ?? 0;
   octal(sum, 148, 6);
-  block[154] = 0;
   return block;
 }
 

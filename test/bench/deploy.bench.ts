@@ -110,6 +110,7 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
       peer: median(ms.peer.slice(1)),
       peerName: 'docker compose up --build over ssh',
       bar: '<= 0.7',
+      goal: '<= 0.35',
     }),
     line({ name: 'deploy: sent', unit: 'kB', ours: sent.length / 1000, bar: '<= 1000' }),
     // One more than its requests, because both ends first exchange their settings.

@@ -64,7 +64,7 @@ export async function receiveUpload(
   const entries = await withFiles(sender, { ...waiting, dir }, (files) =>
     applyChange(files, dir, before),
   );
-  const after = groupsOf(entries, sha256Of);
+  const after = groupsOf(entries, sha256Of, groups);
   if (after.some(differs)) throw uploadFailed('they differ from those that were announced');
   await writeFileWhole(listingPath, JSON.stringify(after));
   return totalBytesOf(entries);
