@@ -6,13 +6,19 @@ import { type RunningTrial, runningTrial } from '../cluster/decide/releases/runn
 import { dependenciesOf } from '../cluster/problems/causes.ts';
 import { recordOf } from '../cluster/state/records.ts';
 import { allOf, revisionsOfProject, servicesOfProject, type View } from '../cluster/state/view.ts';
-import { type Evidence, evidenceOfContainers, type Period } from '../cluster/trials/containers.ts';
+import {
+  type Evidence,
+  evidenceOfContainers,
+  type Period,
+  evidenceOfExit,
+} from '../cluster/trials/containers.ts';
 import {
   containersOf,
   disturbedMsOf,
   mayFailFromOutside,
   recoveryMs,
   supportingServices,
+  routedOnTrial,
 } from '../cluster/trials/disturbances.ts';
 import { changeRelease, failTrial } from '../cluster/trials/end-trial.ts';
 import { type Address, outsideDatabasesOf } from '../cluster/trials/outside-databases.ts';
@@ -29,7 +35,7 @@ import type { ClusterProblem } from '../model/problems/problem.ts';
 import type { RouteHistory } from '../model/problems/route-history.ts';
 import { awaitsSettings, type Release } from '../model/revisions/release.ts';
 import { beginningOf, type OutsideDatabase, type Trial } from '../model/revisions/trial.ts';
-import { evidenceLines } from '../model/service-update.ts';
+import { evidenceLines, type TaskEvidence } from '../model/service-update.ts';
 import type { TaskObject } from '../model/task-object.ts';
 import { acceptsConnections } from './outside-hosts.ts';
 import type { Records } from './records.ts';
@@ -132,7 +138,19 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   for (const problem of problems) {
     if (problem.projectName !== projectName || problem.revision !== running.revision.number) continue;
     const evidence = await evidenceOf(parts, { work, running, problem, period }, signal);
-    if (evidence !== null) return convict(parts, { work, running, problem, evidence }, signal);
+    if (evidence === null) continue;
+    const kept = problem.subject.type === 'service' ? evidence.task?.status.evidence : undefined;
+    return convict(
+      parts,
+      { ...evidence, work, running, serviceName: problem.serviceName ?? '', kept },
+      signal,
+    );
+  }
+  // A server that exits with 0 counts as completed, so no problem names it.
+  for (const service of routedOnTrial(view, running)) {
+    const evidence = evidenceOfExit(containersOf(view, service), period);
+    if (evidence !== null)
+      return convict(parts, { ...evidence, work, running, serviceName: service.name }, signal);
   }
 }
 
@@ -195,10 +213,14 @@ async function evidenceOf(
   };
 }
 
+/** `kept`: the output at the container's last failure. Without it, the log is read. */
+type Conviction = Finding &
+  Omit<Case, 'problem'> & { readonly serviceName: string; readonly kept?: TaskEvidence | undefined };
+
 /** Fails the trial, unless a last look at the other services finds another cause. */
 async function convict(
   parts: TrialParts,
-  { work, running, problem, evidence: { text, task, reason } }: Case & { readonly evidence: Finding },
+  { work, running, serviceName, text, task, reason, kept }: Conviction,
   signal: AbortSignal,
 ): Promise<void> {
   const { records, clock } = parts;
@@ -206,7 +228,6 @@ async function convict(
   for (const other of supportingServices(before, running).flatMap((one) => containersOf(before, one)))
     if (await parts.isAiling(other, signal)) return note(parts, work, { disturbedMs: clock.nowMs() });
   if (!(await checkOutsideDatabases(parts, work, clock.nowMs()))) return;
-  const kept = problem.subject.type === 'service' ? task?.status.evidence : undefined;
   const output =
     task === undefined
       ? []
@@ -215,7 +236,7 @@ async function convict(
           kept ?? { log: await parts.lastLines(task, signal), health: null },
         );
   const verdict = {
-    serviceName: problem.serviceName ?? '',
+    serviceName,
     evidence: text,
     output,
     reasonToStay: reason,

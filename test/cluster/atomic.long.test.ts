@@ -355,3 +355,17 @@ describe('a rollback', () => {
     expect(shop.started).toEqual(['server:1']);
   });
 });
+
+test('a rollback that has failed is to be repeated, and needs no correction', () => {
+  const shop = new Shop();
+  shop.deploy(shopOf(2));
+  shop.behaviours['web:1'] = { exits: 1 };
+  shop.up({ ...deployment(shopOf(1), { options: { isAtomic: true } }), restores: 1 });
+  shop.settle(2000);
+  expect([...failedReleases({ view: shop.view })]).toMatchObject([
+    {
+      title: 'Rollback failed',
+      fix: { text: expect.stringMatching(/roll back again: flotilla rollback .*1$/) },
+    },
+  ]);
+});

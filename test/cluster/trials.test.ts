@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { evidenceOfContainers } from '../../src/cluster/trials/containers.ts';
+import { evidenceOfContainers, evidenceOfExit } from '../../src/cluster/trials/containers.ts';
 import { outsideDatabasesIn } from '../../src/cluster/trials/outside-databases.ts';
 import { evidenceOfRequests, failedShare, periodOfVersion } from '../../src/cluster/trials/requests.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
@@ -159,4 +159,23 @@ test('just after a failed deployment, a version is compared with the time before
   expect(periodOfVersion(revisions, 'good', 105_000)).toEqual({ from: 1_000, until: 90_000 });
   expect(periodOfVersion(revisions, 'good', 200_000)).toEqual({ from: 120_000, until: 200_000 });
   expect(periodOfVersion(revisions.slice(1), 'good', 2_000)).toEqual({ from: 1_000, until: 2_000 });
+});
+
+const ended = (status, more = {}) => ({
+  containerName: 'web-1',
+  desired: 'running',
+  status: { state: 'exited', desired: 'running', exitCode: 1, finishedMs: 70_000, ...status },
+  ...more,
+});
+
+test.for([
+  ['have all crashed', [ended({}), ended({})], true],
+  ['have ended with 0', [ended({ exitCode: 0 }, { isDone: true, desired: 'stopped' })], true],
+  ['were stopped', [ended({}, { desired: 'stopped' })], false],
+  ['were killed', [ended({ exitCode: 137 })], false],
+  ['have left one that runs', [ended({}), ended({ state: 'running' })], false],
+  ['have only just exited', [ended({ finishedMs: 115_000 })], false],
+  ['have exited in a disturbance', [ended({ finishedMs: 61_000 })], false],
+] as const)('the trial of a routed service whose containers %s', ([, tasks, isBad]) => {
+  expect(evidenceOfExit(tasks, { recoveredMs: 65_000, nowMs: 120_000 }) !== null).toBe(isBad);
 });

@@ -39,7 +39,9 @@ export async function unrestoredFiles(
   const [sent, differing] = await Promise.all([sentPaths(parts, asked), differingFiles(parts, asked)]);
   const names = (paths: readonly string[]): string =>
     firstOf(
-      paths.map((one) => mountName(one, asked.workingDir)),
+      paths.map(
+        (one) => mountName(one, asked.workingDir) + (asked.inPlace[one] === null ? ' (new)' : ''),
+      ),
       namedMax,
     );
   const messages: string[] = [];

@@ -325,7 +325,7 @@ const provenRunMs = 2_000;
  * When `reached` can be trusted: the time at which the last container without a health check has run long
  * enough.
  */
-export function provenAtMs(view: View, scope: GoalScope): number {
+export function provenAtMs(view: View, scope: GoalScope, runMs: number = provenRunMs): number {
   if (scope.goal !== 'healthy') return 0;
   const services = servicesOfProject(view, scope.projectName).filter((one) =>
     scope.services.includes(one.name),
@@ -334,7 +334,10 @@ export function provenAtMs(view: View, scope: GoalScope): number {
   const unproven = tasks.filter(
     (task) => !isLeaving(task) && task.status.state === 'running' && task.status.health === 'none',
   );
-  return Math.max(0, ...unproven.map((task) => (task.status.startedMs ?? 0) + provenRunMs));
+  // A program that ends well, and that its restart policy repeats, may never run for long.
+  const neededMs = (task: TaskObject): number =>
+    task.status.restarts > 0 && task.lastFailure === undefined ? provenRunMs : runMs;
+  return Math.max(0, ...unproven.map((task) => (task.status.startedMs ?? 0) + neededMs(task)));
 }
 
 /** What a goal is still waiting for, one phrase per container, to explain a timeout. */

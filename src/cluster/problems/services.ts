@@ -317,7 +317,11 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
   for (const { name } of allOf(view, 'project')) {
     const failure = lastFailureOf(view, name);
     if (failure === undefined) continue;
-    const { error, failedMs, held, returnedTo, trial } = failure;
+    const { error, failedMs, held, returnedTo, trial, restores } = failure;
+    const attempt =
+      restores === undefined
+        ? `the last deployment of ${name}`
+        : `the rollback of ${name} to revision ${restores}`;
     const staying = Object.keys(held).join(', ');
     if (error.code === 'CLUSTER_RELEASE_CANCELLED' && staying === '') continue;
     const outcome =
@@ -329,13 +333,13 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
     yield {
       kind: 'release-failed',
       severity: staying === '' ? 'warning' : 'critical',
-      title: 'Deployment failed',
+      title: restores === undefined ? 'Deployment failed' : 'Rollback failed',
       subject: { type: 'application', name },
       projectName: name,
       sinceMs: failedMs,
       ...(trial === undefined
         ? {
-            cause: `the last deployment of ${name} has failed, and ${outcome}`,
+            cause: `${attempt} has failed, and ${outcome}`,
             detail: error.message.split('\n')[0],
           }
         : { cause: trialText(trial, failure), revision: trial.revision }),

@@ -1,6 +1,7 @@
 import { crashesOf, exitText } from '../../model/problems/crashing.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { failuresMany } from '../decide/failures.ts';
+import { hasEnded } from '../state/node-use.ts';
 
 /** Why a version is bad. `text` has only names and figures. `task`: the container whose output says more. */
 export type Evidence = { readonly text: string; readonly task: TaskObject | undefined };
@@ -11,6 +12,8 @@ export type Period = { readonly recoveredMs: number | undefined; readonly nowMs:
 /** A failure has to last this long, because its real cause, such as a lost node, takes time to show. */
 export const lastingMs = 20_000;
 const crashesMin = 3;
+/** The exit code after SIGKILL. */
+const killedCode = 137;
 
 /** Finds that at least half of a service's containers keep crashing, or stay unhealthy. `sinceMs`: of their problem. */
 export function evidenceOfContainers(
@@ -67,4 +70,22 @@ function healthText(
   return isUnhealthy && updatedMs > recoveredMs && nowMs - updatedMs >= lastingMs
     ? 'has become unhealthy'
     : null;
+}
+
+/** Finds that all containers of a service have exited by themselves, and that no restart policy starts them again. */
+export function evidenceOfExit(
+  tasks: readonly TaskObject[],
+  { recoveredMs = 0, nowMs }: Period,
+): Evidence | null {
+  const hasExited = (task: TaskObject): boolean => {
+    const { exitCode, oomKilled, finishedMs } = task.status;
+    if (!hasEnded(task) || finishedMs === null || (exitCode === killedCode && !oomKilled)) return false;
+    return finishedMs > recoveredMs && nowMs - finishedMs >= lastingMs;
+  };
+  const [task] = tasks;
+  if (task === undefined || !tasks.every(hasExited)) return null;
+  return {
+    text: `${task.containerName} has exited ${exitText(task.status)}, and no container is left`,
+    task,
+  };
 }

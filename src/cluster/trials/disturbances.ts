@@ -97,6 +97,15 @@ export function supportingServices(
   ];
 }
 
+/** The servers with a route that a release has changed, and that worked before it. */
+export function routedOnTrial(view: View, { revision, previous }: RunningTrial): ServiceObject[] {
+  const changed = changedSince(view, previous);
+  const { failingBefore = [] } = revision.deployment ?? {};
+  return serversOf(view, revision.projectName).filter(
+    (one) => isRouted(one) && changed.includes(one.name) && !failingBefore.includes(one.name),
+  );
+}
+
 /** Whether a service only keeps the data of the others. New settings don't put such a service on trial. */
 function isDatabase(view: View, service: ServiceObject, previous: RevisionObject): boolean {
   if (isRouted(service)) return false;

@@ -1,6 +1,6 @@
 import { base64FromBytes } from '../../base/base64.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import type { RevisionSource } from '../../model/revisions/revision-source.ts';
+import { type RevisionSource, inPlaceFilesMax } from '../../model/revisions/revision-source.ts';
 import { packFiles } from '../../os/packed-files.ts';
 import { isOfProject, mountsOf } from '../mounts/project-mounts.ts';
 import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
@@ -47,7 +47,7 @@ function copyOf(path: string, leftBytes: number): RevisionSource['copies'][strin
 }
 
 /** A larger directory is left out, for the same reason. */
-const inPlaceLimits = { bytesMax: 2 * 1024 * 1024, entriesMax: 200 };
+const inPlaceLimits = { bytesMax: 2 * 1024 * 1024, entriesMax: inPlaceFilesMax };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

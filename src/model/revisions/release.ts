@@ -20,6 +20,10 @@ export type Release = {
   readonly previousScale: Readonly<Record<string, number>>;
   /** The services that have to become healthy. */
   readonly services: readonly string[];
+  /** The unchanged services that had crashed before a run. They only fail it if nothing else runs. */
+  readonly retried?: readonly string[];
+  /** It has changed no service. */
+  readonly isUnchanged?: boolean;
   /** The store's revision before it, and the services whose earlier update was still in progress then. */
   readonly fromRevision: number;
   readonly updating: readonly string[];
@@ -35,6 +39,10 @@ export type ReleaseFailure = {
   readonly error: ObjectError;
   /** The service whose container has failed, if that is the reason. */
   readonly serviceName?: string;
+  /** That service had crashed before, so the previous revision doesn't run either. */
+  readonly wasDownBefore?: boolean | undefined;
+  /** If it was a rollback: the number of the revision that it was to restore. */
+  readonly restores?: number;
   readonly failedMs: number;
   /** The store's revision when the services began to return. */
   readonly fromRevision: number;

@@ -84,3 +84,4 @@ export const typedFileRecords: Collection<readonly { readonly path: string; read
 export const sourceCharsMax: number = 4 * 1024 * 1024;
 export const inlineSourceCharsMax: number = 64 * 1024;
 export const sourceListCharsMax: number = 1024 * 1024;
+export const inPlaceFilesMax: number = 200;

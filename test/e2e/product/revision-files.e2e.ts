@@ -252,10 +252,12 @@ test('on the server, a rollback names the files that differ', async () => {
     'html/b': '',
   });
   await ok('compose up -d', { cwd, env: { V: '1' } });
-  for (const name of ['app.conf', 'html/a']) writeFileSync(join(cwd, name), 'two');
+  for (const name of ['app.conf', 'html/a', 'html/c']) writeFileSync(join(cwd, name), 'two');
   await ok('compose up -d', { cwd, env: { V: '2' } });
   for (const line of ['rollback -p shell 1', 'compose -p shell rollback 1'])
-    expect(await ok(line), line).toContain('differ from those of this revision: ./app.conf, ./html/a ');
+    expect(await ok(line), line).toContain(
+      'differ from those of this revision: ./app.conf, ./html/a, ./html/c (new) ',
+    );
   expect(await inside('shell-app', 'cat /app.conf')).toBe('two');
 }, 120_000);
 

@@ -15,6 +15,7 @@ import { hasFailed, isSameContent, noteFailure, presentRevision, versionsOf } fr
 import { isCrashing } from '../../../model/problems/crashing.ts';
 import { reasonOfWait } from '../updates/waiting-update.ts';
 import { differenceOf } from '../revisions/code-and-settings.ts';
+import { hasCrashed } from './crashed-services.ts';
 
 type Decided = { readonly changes: readonly Change[]; readonly services: readonly string[] };
 
@@ -103,6 +104,14 @@ function newRelease(
       tasksOfService(view, id).some((task) => isCrashing(task, view.timeMs)));
   const broken = new Set(existing.filter(isBroken).map((one) => one.name));
   const deployed = new Set(deployedServices(next.after, projectName).map((one) => one.name));
+  const retried = existing
+    .filter((one) => commit !== undefined && broken.has(one.name) && hasCrashed(view, one))
+    .map((one) => one.name);
+  const staysAsItIs = ({ id, specHash, replicas, desired }: ServiceObject): boolean => {
+    const after = get(next.after, 'service', id);
+    return after?.specHash === specHash && after.replicas === replicas && after.desired === desired;
+  };
+  const isUnchanged = previous === next.revision && existing.every(staysAsItIs);
   // A return only brings back code, so it can't help against a setting.
   const hasTrial =
     trialMs > 0 &&
@@ -122,6 +131,8 @@ function newRelease(
     previousId: previous?.id ?? null,
     previousScale: before?.state === 'open' ? before.previousScale : scaleByHand(view, projectName),
     services: next.services.filter((name) => deployed.has(name) && !broken.has(name)),
+    ...(retried.length > 0 && { retried }),
+    ...(isUnchanged && { isUnchanged }),
     fromRevision: view.revision,
     updating: existing.filter((one) => one.update?.state === 'updating').map((one) => one.name),
   };

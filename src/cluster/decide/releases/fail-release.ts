@@ -14,7 +14,7 @@ import { changedSince, scaleByHand } from './begin-release.ts';
 import { isMigrating, oneOffsOf } from './one-offs.ts';
 import { keepsProgramSince } from './same-program.ts';
 
-type Failing = Pick<ReleaseFailure, 'error' | 'serviceName' | 'trial'> & {
+type Failing = Pick<ReleaseFailure, 'error' | 'serviceName' | 'trial' | 'wasDownBefore'> & {
   readonly idGenerator: IdGenerator;
   readonly nowMs: number;
   /** Why all services stay on the new version. */
@@ -38,10 +38,13 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
     previous === undefined
       ? { changes: [], returned: [], held: {} }
       : returnTo(view, { release: { ...release, previousScale }, previous }, failing);
+  const restores = get(view, 'revision', release.revisionId)?.deployment?.restores;
   const failure: ReleaseFailure = {
     error: failing.error,
     ...(failing.serviceName === undefined ? {} : { serviceName: failing.serviceName }),
     ...(trial && { trial }),
+    ...(failing.wasDownBefore === true && { wasDownBefore: true }),
+    ...(restores !== undefined && release.revisionId !== release.previousId && { restores }),
     failedMs: failing.nowMs,
     fromRevision: view.revision,
     returnedTo: previous?.number ?? null,

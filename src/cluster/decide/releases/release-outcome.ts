@@ -47,7 +47,11 @@ function isHeldForData(view: View, projectName: string, { held }: ReleaseFailure
   );
 }
 
-function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict): string {
+function outcomeText(
+  { returnedTo, held, wasDownBefore }: ReleaseFailure,
+  { kind }: GoalVerdict,
+): string {
+  if (wasDownBefore === true) return 'it was down before, and nothing else runs';
   if (returnedTo === null) return 'there is no earlier revision to return to';
   if (Object.keys(held).length > 0) return `not all services can return to revision ${returnedTo}`;
   if (kind === 'reached') return `revision ${returnedTo} is running again`;
@@ -55,11 +59,14 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
 }
 
 export function releaseAdvice(view: View, projectName: string, failure: ReleaseFailure): Fix {
-  const { returnedTo, held, serviceName, trial } = failure;
+  const { returnedTo, held, serviceName, trial, restores, wasDownBefore } = failure;
   const logs = `flotilla logs -p ${projectName}`;
   // The logs of replaced containers go back many versions.
   const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
-  if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;
+  if (restores !== undefined && Object.keys(held).length === 0)
+    return advice`remove the cause, and roll back again: ${rollBack(projectName, restores)}`;
+  if (returnedTo === null || wasDownBefore === true)
+    return advice`deploy a correction; to see more output: ${logs} ${which}`;
   if (Object.keys(held).length === 0) {
     const fix = advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`;
     if (trial?.migration === undefined) return fix;

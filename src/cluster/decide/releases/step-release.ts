@@ -22,13 +22,20 @@ import { failRelease } from './fail-release.ts';
 import { mainFailure } from '../revisions/failure-output.ts';
 import { slowStopMsOf } from '../updates/slow-stops.ts';
 import { isReady } from '../updates/readiness.ts';
+import {
+  failedRetries,
+  isAnythingUp,
+  retriesJudgedAtMs,
+  skipRestartDelays,
+  watchMs,
+} from './crashed-services.ts';
 
 const obstaclesMax = 5;
 const crashCheckMs = 2_000;
 /** A container's requests, its `pre_stop` hooks and its process each get the grace period. */
 const gracePeriodsMax = 3;
 
-type Cause = Pick<ReleaseFailure, 'error' | 'serviceName'>;
+type Cause = Pick<ReleaseFailure, 'error' | 'serviceName' | 'wasDownBefore'>;
 
 /**
  * Decides whether the open release of an application has succeeded or failed. It judges as `up --wait` does, so the
@@ -50,7 +57,10 @@ export function stepRelease(
     changes: failRelease(view, projectName, { ...cause, idGenerator, nowMs }),
     wakeAtMs: null,
   });
-  if (release.startedMs === 0) return note({ startedMs: nowMs });
+  if (release.startedMs === 0) {
+    const { changes } = note({ startedMs: nowMs });
+    return { changes: [...changes, ...skipRestartDelays(view, projectName, release)], wakeAtMs: null };
+  }
   const graph = projectGraph(view, projectName);
   const services = release.services.flatMap((name) => graph.services.get(name) ?? []);
   if (services.filter((one) => one.desired === 'running').length < release.services.length)
@@ -65,8 +75,19 @@ export function stepRelease(
   // A container in a crash loop runs most of the time. It either recovers, or fails the release by its restarts.
   const isUnsteady = verdict.kind === 'reached' && hasCrashLoop(view, { graph, release, nowMs });
   if (verdict.kind === 'reached' && !isUnsteady) {
-    const provenMs = Math.max(provenAtMs(view, scope), routesCheckedAtMs(graph, release, services));
+    // A first run has no trial.
+    const isFirstRun = release.commit !== undefined && release.previousId === null;
+    const provenMs = Math.max(
+      provenAtMs(view, scope, isFirstRun ? watchMs : undefined),
+      retriesJudgedAtMs(view, projectName, release),
+      routesCheckedAtMs(graph, release, services),
+    );
     if (provenMs > nowMs) return { changes: [], wakeAtMs: provenMs };
+    const [crashed] = failedRetries(view, projectName, release);
+    if (crashed !== undefined && !isAnythingUp(view, projectName, release)) {
+      const error = { code: 'CLUSTER_TASK_FAILED', message: crashed.message, hint: null };
+      return fail({ error, serviceName: crashed.serviceName, wasDownBefore: true });
+    }
     const { trial } = release;
     return note({
       state: 'succeeded',

@@ -3,7 +3,7 @@ import { hasFilesOf, keysOfPath, seedKey } from '../../../model/data/file-keys.t
 import type { Deployment } from '../../../model/deployment.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import { filledPathsOf, unlistedPaths } from '../../lower/project-files.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
+import { get, servicesOfProject, type View, revisionsOfProject } from '../../state/view.ts';
 import { isProjectPath } from '../locations/mounts.ts';
 import { isInData } from '../locations/placed-files.ts';
 import { nodesWithDataOf } from '../locations/ties.ts';
@@ -12,6 +12,7 @@ import { wantedFilesOf } from '../locations/wanted-files.ts';
 import { versionsOf } from '../revisions.ts';
 import { filesOf } from '../stacks/stack-files.ts';
 import { copiedFilesOf, sourceOfRevision } from './kept-source.ts';
+import { inPlaceFilesMax } from '../../../model/revisions/revision-source.ts';
 
 /* What a rollback does about the paths that its revision has mounted in place, without a list of their files. */
 
@@ -42,8 +43,8 @@ export type UnkeptFiles = {
   readonly paths: readonly string[];
   /** Those of `paths` that are known to keep the files of another revision. */
   readonly replaced: readonly string[];
-  /** Path → digest, for the files that the revision had in a shell's directory, and that no rollback places. */
-  readonly inPlace: Readonly<Record<string, string>>;
+  /** Path → digest, for the files that the revision had in a shell's directory, and that no rollback places. null: it was added later. */
+  readonly inPlace: Readonly<Record<string, string | null>>;
 };
 
 /** Lists the files that a rollback to this revision leaves as they are. */
@@ -64,7 +65,13 @@ export function unkeptFiles(view: View, revision: RevisionObject): UnkeptFiles {
   );
   const mounted = [...unlisted.filter((path) => !(path in brought)), ...ofShell];
   // A deployer must not choose what root reads.
-  const compared = revision.kept?.isConfined === true ? [] : Object.entries(inPlace);
+  const compared =
+    revision.kept?.isConfined === true
+      ? []
+      : [
+          ...Object.entries(inPlace),
+          ...addedFiles(view, revision, mounted).map((file) => [file, null] as const),
+        ];
   const isPlaced = (path: string): boolean =>
     placedFiles?.paths.some((one) => one.path === path && one.hasFiles === true) === true;
   return {
@@ -73,4 +80,18 @@ export function unkeptFiles(view: View, revision: RevisionObject): UnkeptFiles {
     replaced: unlisted.filter((path) => path in brought || isPlaced(path)),
     inPlace: Object.fromEntries(compared.filter(([file]) => mounted.some((one) => isWithin(one, file)))),
   };
+}
+
+/** Lists the files that the newest revision has in these paths, and that an earlier one is known to have lacked. */
+function addedFiles(view: View, revision: RevisionObject, paths: readonly string[]): string[] {
+  const [newest = revision] = revisionsOfProject(view, revision.projectName);
+  const filesIn = (one: RevisionObject): string[] =>
+    Object.keys(sourceOfRevision(view, one)?.inPlace ?? {});
+  const former = filesIn(revision);
+  if (newest.kept?.isConfined === true || former.length >= inPlaceFilesMax) return [];
+  // A large directory is not listed.
+  const listed = paths.filter((path) => former.some((file) => isWithin(path, file)));
+  return filesIn(newest).filter(
+    (file) => !former.includes(file) && listed.some((path) => isWithin(path, file)),
+  );
 }

@@ -1,0 +1,109 @@
+import type { ServiceObject } from '../../../model/objects.ts';
+import { crashesOf, exitText, isCrashing } from '../../../model/problems/crashing.ts';
+import type { Release } from '../../../model/revisions/release.ts';
+import { evidenceLines } from '../../../model/service-update.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { hasEnded } from '../../state/node-use.ts';
+import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { patch } from '../draft.ts';
+import { isLeaving } from '../facts.ts';
+import { isRouted } from '../../../model/ingress/routes.ts';
+
+/* A run starts the containers that have crashed, and looks at what becomes of them. */
+
+/** For how long a run watches a container without a health check, where no trial does. */
+export const watchMs = 10_000;
+/** A run waits no longer for a service that it has not changed. */
+const retryMsMax = 30_000;
+
+type Service = Pick<ServiceObject, 'id'>;
+
+export function hasCrashed(view: View, service: Service): boolean {
+  return containersOf(view, service).some((one) => isDead(one) || isCrashing(one, view.timeMs));
+}
+
+/** Starts the containers that wait for their restart policy. Every deployment starts those that have exited. */
+export function skipRestartDelays(view: View, projectName: string, release: Release): Change[] {
+  return retriedContainers(view, projectName, release)
+    .filter((one) => one.desired === 'running' && one.status.state === 'restarting')
+    .map((one) => patch<'task'>(one, { restartCount: one.restartCount + 1 }));
+}
+
+/** When it is known whether the containers that a release has started again stay up. */
+export function retriesJudgedAtMs(view: View, projectName: string, release: Release): number {
+  const judgedMs = (task: TaskObject): number => {
+    const { state, health, startedMs } = task.status;
+    if (task.isDone || hasFailedAgain(task, release)) return 0;
+    if (state !== 'running' || health === 'starting') return Infinity;
+    return health === 'none' ? (startedMs ?? 0) + watchMs : 0;
+  };
+  const times = retriedContainers(view, projectName, release).map(judgedMs);
+  return Math.min(Math.max(0, ...times), release.startedMs + retryMsMax);
+}
+
+/** Describes each service that a release has started in vain, with the last output of one container. */
+export function failedRetries(
+  view: View,
+  projectName: string,
+  release: Release,
+): { readonly serviceName: string; readonly message: string }[] {
+  const failed = retriedContainers(view, projectName, release).filter((one) =>
+    hasFailedAgain(one, release),
+  );
+  return Array.from(new Map(failed.map((one) => [one.serviceName, one])), ([serviceName, task]) => {
+    const { containerName, status, lastFailure = status } = task;
+    const output = status.evidence === undefined ? [] : evidenceLines(containerName, status.evidence);
+    const cause =
+      status.error?.message ??
+      `container ${containerName} was started again, and has exited ${exitText(lastFailure)}`;
+    return { serviceName, message: [cause, ...output].join('\n  ') };
+  });
+}
+
+export function isAnythingUp(view: View, projectName: string, release: Release): boolean {
+  const failed = retriedContainers(view, projectName, release).filter((one) =>
+    hasFailedAgain(one, release),
+  );
+  return servicesOfProject(view, projectName)
+    .flatMap((one) => (one.run === undefined ? containersOf(view, one) : []))
+    .some((one) => one.status.state === 'running' && !failed.includes(one));
+}
+
+/** The services without a working container after a release. One with a route is no job, so it must not end. */
+export function servicesDownAfter(view: View, projectName: string, release: Release): string[] {
+  const isDown = (service: ServiceObject): boolean => {
+    const isOut = (task: TaskObject): boolean => {
+      if (task.isDone) return isRouted(service);
+      if (release.services.includes(service.name)) return isDead(task);
+      return (
+        hasFailedAgain(task, release) ||
+        task.status.state !== 'running' ||
+        task.status.health === 'unhealthy'
+      );
+    };
+    const containers = containersOf(view, service);
+    return containers.length > 0 && containers.every(isOut);
+  };
+  return servicesOfProject(view, projectName)
+    .filter((one) => one.run === undefined && one.desired === 'running' && isDown(one))
+    .map((one) => one.name);
+}
+
+function hasFailedAgain(task: TaskObject, { startedMs }: Release): boolean {
+  return isDead(task) || (crashesOf(task).at(-1) ?? 0) > startedMs;
+}
+
+function isDead(task: TaskObject): boolean {
+  return task.status.state === 'rejected' || (hasEnded(task) && !task.isDone);
+}
+
+function retriedContainers(view: View, projectName: string, { retried = [] }: Release): TaskObject[] {
+  return servicesOfProject(view, projectName).flatMap((one) =>
+    retried.includes(one.name) && one.desired === 'running' ? containersOf(view, one) : [],
+  );
+}
+
+function containersOf(view: View, { id }: Service): TaskObject[] {
+  return tasksOfService(view, id).filter((one) => !isLeaving(one));
+}
