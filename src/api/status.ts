@@ -9,6 +9,7 @@ import {
   optional,
   text,
   type ValueOf,
+  number,
 } from '../base/shape.ts';
 import { protectionShape } from '../model/backups/protection.ts';
 import { mountRowShape } from '../model/data/mount-table.ts';
@@ -34,6 +35,7 @@ const clusterStatus = named(
         urls: listOf(text),
         isInMaintenance: optional(flag),
         isUnknown: optional(flag),
+        trialEndsMs: optional(number),
       }),
     ),
     problems: listOf(problemShape),

@@ -17,6 +17,7 @@ import { registryLogin } from './image-transfers.ts';
 import { bytes, events, message, operation } from './operation.ts';
 import { trialDuration } from '../model/revisions/trial.ts';
 import { codeOrigin } from '../model/code-origin.ts';
+import { runInputs } from '../model/run-inputs.ts';
 
 const parameters = { project: text, id: textLike('32 hexadecimal digits', /^[0-9a-f]{32}$/) };
 
@@ -35,6 +36,8 @@ const uploadRequest = object({
   profiles: optional(listOf(text)),
   trialMs: optional(trialDuration),
   options: optional(appOptions),
+  included: optional(listOf(text)),
+  inputs: optional(runInputs),
   logins: optional(listOf(registryLogin)),
 });
 
@@ -48,6 +51,8 @@ const uploadEvent = variants('kind', {
     kind: oneOf('ended'),
     run: gitRun,
     revision: optional(integer),
+    isFirst: optional(flag),
+    servicesDown: optional(listOf(text)),
     urls: listOf(text),
     ports: listOf(object({ service: text, port: integer })),
   }),
@@ -94,6 +99,7 @@ export const inspectCode = operation({
     object({
       files: listOf(text),
       profiles: listOf(text),
+      included: optional(listOf(text)),
       trialMs: optional(integer),
       options: optional(appOptions),
       origin: optional(codeOrigin),

@@ -59,6 +59,7 @@ class DeployPrinter {
     switch (event.kind) {
       case 'loaded':
       case 'ready':
+      case 'bases':
         return;
       case 'diagnostics':
         return warn(context, event);

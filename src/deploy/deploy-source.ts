@@ -92,6 +92,7 @@ async function* eventsOf(
 function sourceOf({ files, otherFiles = [], revision, ...job }: EditorJob & JobAccess): ProjectSource {
   const texts = new Map([...otherFiles, ...files].map((one) => [one.path, one.text]));
   const source = {
+    origin: 'editor' as const,
     cwd: job.dir,
     env: { HOME: job.env['HOME'] },
     variables: job.variables,

@@ -59,11 +59,11 @@ export async function* deployLoaded(
   if (Object.keys(project.services).length === 0 && options.goal !== 'created')
     throw nothingSelected(disabledServices);
   refuseManualJobs(project, deployment.services);
-  const { variables = {}, revision, texts, checkoutDir } = loaded.source;
+  const { variables = {}, revision, origin } = loaded.source;
   const files = [...loaded.deployment.configFiles, ...loaded.found.envFiles];
   yield { kind: 'loaded', project, files: revision === undefined ? files : [] };
   // A committed `.env` has defaults, which are meant to be replaced.
-  if (Object.keys(variables).length > 0 && (revision ?? texts ?? checkoutDir) === undefined)
+  if (Object.keys(variables).length > 0 && origin === undefined)
     yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);
   const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };

@@ -5,6 +5,7 @@ import type { ValueOf } from '../base/shape.ts';
 import type { Plan } from '../model/plan.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import type { Project } from '../model/project.ts';
+import type { BaseImages } from '../model/base-images.ts';
 
 /** What a deployment reports, in the order in which it happens. Each event can be written as JSON. */
 export type DeployEvent =
@@ -12,6 +13,8 @@ export type DeployEvent =
   | { readonly kind: 'note'; readonly text: string }
   /** The cluster has stored new secrets, whose names are in the text. */
   | { readonly kind: 'generated'; readonly text: string }
+  /** The base images that the builds of a run get. */
+  | { readonly kind: 'bases'; readonly bases: BaseImages }
   /** Warnings about the files. */
   | ({ readonly kind: 'diagnostics' } & FileDiagnostics)
   /** `files`: the paths of its compose files and env files; none if it comes from a revision. */
@@ -20,7 +23,7 @@ export type DeployEvent =
   | {
       readonly kind: 'warning';
       readonly message: string;
-      /** A run shows it last, because the output of a build would bury it. */
+      /** A run repeats it at its end, if the output of a build has buried it. */
       readonly isForEnd?: boolean;
       readonly question?: string;
     }
@@ -28,7 +31,7 @@ export type DeployEvent =
   /** Progress of a provider, of pushing a build cache, of copying built images to managers, and of the change. */
   | {
       readonly kind: 'progress';
-      readonly step: 'provide' | 'push' | 'share' | 'change';
+      readonly step: 'provide' | 'pull' | 'push' | 'share' | 'change';
       readonly event: ChangeEvent;
     }
   /** A line of a test's container. */

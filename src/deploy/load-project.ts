@@ -25,10 +25,13 @@ import { readContents } from './read-contents.ts';
 import { overridePath } from '../model/revisions/override.ts';
 import type { OpenedRevision } from '../model/revisions/stored-revision.ts';
 import { readerOf } from './revisions/dotenv-reader.ts';
+import type { StatedOrigin } from './origin.ts';
 
 /** Where a project is. `cwd` and `env` stand for the directory and the environment of `flotilla compose`. */
 export type ProjectSource = ReadContext &
   ProjectFlags & {
+    /** Missing: the files are those of a shell, here or on another machine. */
+    readonly origin?: StatedOrigin;
     /** How many images are built at a time; missing: all. */
     readonly buildsMax?: number | undefined;
     /** Variables for every container and build. Those of a service take precedence. */

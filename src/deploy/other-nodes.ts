@@ -1,6 +1,5 @@
 import type { Client } from '../api/client.ts';
 import { isAppError } from '../base/app-error.ts';
-import type { Way } from './mounts/project-mounts.ts';
 
 /** Whether other nodes may run what is deployed here. */
 export async function hasOtherNodes(client: Client<unknown>): Promise<boolean> {
@@ -21,9 +20,4 @@ export async function isDeployer(client: Client<unknown>): Promise<boolean> {
     if (isAppError(error)) return false;
     throw error;
   }
-}
-
-/** Whether the caller's directory is a developer's own, and not the one that the server runs the application in. */
-export async function isLaptopWay(way: Way, client: Client<unknown>): Promise<boolean> {
-  return way === 'remote' || (way === 'here' && (await isDeployer(client)));
 }

@@ -10,7 +10,7 @@ import type { Access } from './access.ts';
 import type { Reporting } from './events.ts';
 import { isToBuild, withBuiltNames } from './images.ts';
 import type { LoadedProject } from './load-project.ts';
-import { hasOtherNodes, isDeployer, isLaptopWay } from './other-nodes.ts';
+import { hasOtherNodes, isDeployer } from './other-nodes.ts';
 import type { Variable } from '../model/revisions/variables.ts';
 import type { Redeployed } from './revisions/redeploy.ts';
 import { hasPaths } from './revisions/keep-source.ts';
@@ -18,6 +18,7 @@ import type { Delivery } from './mounts/delivery.ts';
 import { placesFiles, planWithLogins } from './older-leader.ts';
 import { refuseOnWindows } from '../os/desktop/windows.ts';
 import { isRelativeBind } from '../model/data/mount-kinds.ts';
+import { isShell, originOf } from './origin.ts';
 
 export type PrepareOptions = {
   readonly deployment: DeploymentOptions;
@@ -59,40 +60,29 @@ export async function* prepare(
   const placing: Prepared['placing'] = () => (placed ??= placesFiles(project.name, access));
   const isConfined = isOfDeployer(loaded);
   const selected = selectedServices(project, { services, withDependencies: !noDeps });
-  const { revision, texts } = loaded.source;
-  const way =
-    loaded.source.checkoutDir !== undefined
-      ? 'checkout'
-      : client.remoteHost === undefined
-        ? 'here'
-        : 'remote';
+  const { revision } = loaded.source;
+  const origin = await originOf({ stated: loaded.source.origin, hasPaths: hasPaths(project) }, client);
   if (Object.values(project.services).some((one) => one.volumes?.some(isRelativeBind)))
     refuseOnWindows('mounting a path of this machine');
   // One node mounts the files where they are, unless a deployer's limits exclude them. Loading this takes milliseconds.
   const delivery =
     hasPaths(project) &&
-    (way !== 'here' ||
-      isConfined ||
-      texts !== undefined ||
-      (await isCluster()) ||
-      (await isDeployer(client)))
+    origin.files !== 'revision' &&
+    (!isShell(origin) || isConfined || (await isCluster()))
       ? await import('./mounts/delivery.ts')
       : null;
-  const isFromDisk = revision === undefined && texts === undefined;
-  const isPlaced =
-    delivery !== null && (isFromDisk || texts !== undefined) && (await placing()) === true;
+  const isFromDisk = origin.files === 'disk';
+  const isPlaced = delivery !== null && (await placing()) === true;
   const located =
-    delivery !== null && isFromDisk && isPlaced && way === 'remote'
+    delivery !== null && isPlaced && origin.directory === 'remote'
       ? await delivery.asRemote(loaded)
       : loaded;
   const deploying = { ...located, deployment: { ...located.deployment, isConfined } };
-  const isLaptop = delivery !== null && (await isLaptopWay(way, client));
   const delivering = {
     loaded: deploying,
-    way,
+    origin,
     names: selected.map(([name]) => name),
     access,
-    isLaptop,
     isPlaced,
     isStarted: mode === 'change' && !options.deployment.noStart,
   } as const;
@@ -111,15 +101,15 @@ export async function* prepare(
       : yield* delivery.prepareDelivery(delivering)
     : yield* (await import('./revisions/redeploy.ts')).redeployed(loaded, {
         selected,
-        isPacked: async () => way !== 'here' || isConfined || (await isCluster()) || isDeployer(client),
+        isPacked: async () =>
+          client.remoteHost !== undefined || isConfined || (await isCluster()) || isDeployer(client),
         isConfined,
         isPlaced,
         build,
         pull,
         client,
       });
-  if (texts !== undefined && delivery !== null)
-    yield* delivery.checkTypedFiles({ ...delivering, way: 'checkout' }, files);
+  if (origin.files === 'typed' && delivery !== null) yield* delivery.checkTypedFiles(delivering, files);
   const whole: Deployment = {
     ...delivered,
     project: withStoredRecipes(withBuiltNames(delivered.project)),

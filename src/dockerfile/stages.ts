@@ -4,6 +4,7 @@ import {
   parseImageName,
   parsePullReference,
   referenceText,
+  familiarPullName,
 } from '../base/image-reference.ts';
 import { limits } from '../base/limits.ts';
 import { nearestWord } from '../base/nearest.ts';
@@ -136,6 +137,7 @@ function treeSource(name: string, platform: Platform, { stage, graph, report, at
   const plain = parseImageName(name);
   const context =
     graph.contexts.get(name) ??
+    graph.contexts.get(familiarPullName(name)) ??
     (plain.ok ? graph.contexts.get(familiarText(plain.value).replace(/:latest$/, '')) : undefined);
   if (context !== undefined) return contextSource(name, context, platform);
   const reference = parsePullReference(name);

@@ -2,7 +2,7 @@ import { isAppError } from '../base/app-error.ts';
 import { cleanPath } from '../base/clean-path.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { processesOf } from './command.ts';
-import { projectsBelow } from './doubts.ts';
+import { projectsBelow } from './project-layout.ts';
 import { nodeProjectOf } from './node-project.ts';
 import { siteOf } from './node-site.ts';
 import { builtSiteRecipe, hasNodeServer, nodeRecipe } from './node.ts';

@@ -14,6 +14,8 @@ import {
 } from './recipe.ts';
 import { volumePath } from './steps.ts';
 import { fill, indented, keyOf, listOf } from './template.ts';
+import { namesReleases } from './base-tags.ts';
+import { renewBasesKey } from '../model/base-images.ts';
 
 /** `processes`: the commands of the services beside web. The others wait for the one that is called `migrate`. */
 type Parts = { readonly context: string; readonly processes: ReadonlyMap<string, string> };
@@ -114,6 +116,7 @@ function buildKey(
     `  context: ${context === '.' ? '.' : JSON.stringify(`./${context}`)}`,
     options.edition.hasBuildVariables &&
       `  x-variables: ${builtIn === true ? 'true' : escaped(listOf(builtIn))}`,
+    dockerfile !== null && namesReleases(options) && `  ${renewBasesKey}: true`,
     options.isOneFile === true &&
       dockerfile !== null &&
       `  dockerfile_inline: |\n${indented(escaped(dockerfile), '    ')}`,

@@ -4,7 +4,7 @@ import { isLinkedFile, volumePathProblem } from '../model/generated-keys.ts';
 import { recipeOf } from './choose-recipe.ts';
 import { processesOf } from './command.ts';
 import { composeFile } from './compose-file.ts';
-import { doubtsOf, projectsBelow } from './doubts.ts';
+import { projectsBelow } from './project-layout.ts';
 import { inputsOf } from './guess-inputs.ts';
 import { guessesOf, recipeKeeping } from './kept-guesses.ts';
 import {
@@ -18,6 +18,7 @@ import {
 } from './recipe.ts';
 import { inputsLine } from './running-file.ts';
 import { volumePath } from './steps.ts';
+import { adviceOnRecipe } from './advice/rules.ts';
 
 export type Generated = Pick<
   Recipe,
@@ -74,7 +75,7 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
     warnings: [
       ...recipe.warnings,
       ...leftOut,
-      ...doubtsOf(folder, { recipe, hasMigration: processes.has('migrate') }, options),
+      ...adviceOnRecipe(folder, { ...options, recipe, hasMigration: processes.has('migrate') }),
     ],
     compose:
       composeFile(recipe, { context, processes }, options) +

@@ -5,7 +5,7 @@ import { inputsOf } from './guess-inputs.ts';
 import { nodePortInputs } from './node-port.ts';
 import { nodeProjectOf, withCalledScripts } from './node-project.ts';
 import { nodeRecipe, ownStartOf } from './node.ts';
-import { dockerfilePorts } from './own-dockerfile.ts';
+import { dockerfilePorts, hasMisleadingLines } from './own-dockerfile.ts';
 import { pythonRecipe } from './python.ts';
 import { type Folder, type Recipe, type RecipeOptions, unlessUnknownProject } from './recipe.ts';
 import {
@@ -76,12 +76,13 @@ export function hasSameRules(
   { runtime, port, edition }: RunningFile,
   options: RecipeOptions,
 ): boolean {
-  if (edition === firstEdition) {
-    // Version 0.5.0 only agrees about the ports that a project's own Dockerfile exposes.
-    if (runtime !== 'own') return false;
-    return port !== null || dockerfilePorts(folder.text('Dockerfile') ?? '', options).exposed.length > 0;
+  if (runtime === 'own') {
+    const text = folder.text('Dockerfile') ?? '';
+    if (dockerfilePorts(text, options).exposed.length > 0) return true;
+    // Version 0.5.0 has read no port from a command.
+    return !hasMisleadingLines(text) && (edition !== firstEdition || port !== null);
   }
-  if (runtime === 'own') return true;
+  if (edition === firstEdition) return false;
   // Version 0.6.0 took a program with a flag such as --watch for a server for development.
   const project = unlessUnknownProject(() => nodeProjectOf(folder, options));
   const line =

@@ -1,7 +1,7 @@
 import { textIn, textMapIn } from '../base/record.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { commandOf, isForDevelopment, isPlain, lineOf, processesOf } from './command.ts';
-import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './doubts.ts';
+import { migrationsIn, projectDirs, projectsBelow, startScriptIn } from './project-layout.ts';
 import { nodePortOf } from './node-port.ts';
 import { type NodeProject, nodeProjectOf, withCalledScripts } from './node-project.ts';
 import { siteOf } from './node-site.ts';
@@ -16,6 +16,7 @@ import {
 import { siteRecipe } from './static-site.ts';
 import { buildStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
 import { fill, installLine, listOf } from './template.ts';
+import { releaseSuffix } from './base-tags.ts';
 
 /** null: the folder has no package.json. Errors: CLI_UNKNOWN_PROJECT. */
 export function nodeRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
@@ -68,6 +69,7 @@ export function builtSiteRecipe(
     build: buildStage(project, null, options),
     source: `--from=build ${project.workDir}/${site.dir}`,
     isSinglePage: site.isSinglePage,
+    release: releaseSuffix('nginx', '', options),
   });
   return { ...recipe, needsTop: project.workDir !== '/app', notes: project.packages.notes };
 }
@@ -250,6 +252,7 @@ function serverRecipe(project: NodeProject, start: string, options: RecipeOption
     dockerfile: fill('node-server.dockerfile', {
       build: buildStage(project, needsTools ? null : packages.prune, options),
       version,
+      release: releaseSuffix('node', version, options),
       tool: needsTools ? packages.tool : '',
       libraries: installLine(has('prisma') ? ['openssl'] : []),
       listen: options.edition.opensLocalhost
@@ -307,6 +310,7 @@ function buildStage(project: NodeProject, prune: string | null, options: RecipeO
   const path = searchPathOf(project);
   return fill('node-build.dockerfile', {
     version,
+    release: releaseSuffix('node', version, options),
     tool,
     path,
     before,

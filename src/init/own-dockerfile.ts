@@ -17,7 +17,11 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
   const ports = options.port === undefined ? exposed : [options.port];
   const declared = [...parsed.globals, ...parsed.stages.flatMap((one) => one.instructions)];
   const args = declared.flatMap((one) => (one.name === 'arg' ? one.args.map(({ key }) => key) : []));
-  const command = commandIn(text);
+  const command = commandIn(stages);
+  const hasEntrypoint = stages.some((stage) =>
+    stage.instructions.some((one) => one.name === 'entrypoint'),
+  );
+  const isKept = options.running?.runtime === 'own' && hasMisleadingLines(text);
   const isDoubtful =
     options.startCommand === undefined && (isForDevelopment(command) || /\bdev$/.test(command));
   const [port = portOfCommand(options.startCommand ?? command)] = [
@@ -33,7 +37,8 @@ export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
     workDir,
     builtIn: [...new Set(args)],
     start: options.startCommand ?? command,
-    startsByEntrypoint: command === '' && /^ENTRYPOINT\b/im.test(text),
+    startsByEntrypoint:
+      (isKept ? options.running?.replacesEntrypoint : undefined) ?? (command === '' && hasEntrypoint),
     check: null,
     warnings: isDoubtful
       ? [
@@ -58,13 +63,27 @@ export function dockerfilePorts(
   const { exposed } = factsOf(parsed, finalStages(parsed));
   return {
     exposed,
-    ofCommand: exposed.length > 0 ? null : portOfCommand(startCommand ?? commandIn(text)),
+    ofCommand: exposed.length > 0 ? null : portOfCommand(startCommand ?? commandIn(finalStages(parsed))),
   };
 }
 
-function commandIn(text: string): string {
-  const line = text.match(/^CMD\b.*/gim)?.at(-1) ?? '';
-  return line.replace(/["[\], ]+/g, ' ').trim();
+function commandIn(stages: readonly Stage[]): string {
+  const last = stages.flatMap((one) => one.instructions).findLast((one) => one.name === 'cmd');
+  return last?.name === 'cmd'
+    ? ['CMD', ...last.command.words]
+        .join(' ')
+        .replace(/["[\],\s]+/g, ' ')
+        .trim()
+    : '';
+}
+
+/** Whether the lines that begin with CMD or ENTRYPOINT are not just those of the image. Version 0.6.0 has read them. */
+export function hasMisleadingLines(text: string): boolean {
+  const lines = text.match(/^(?:CMD|ENTRYPOINT)\b.*/gim) ?? [];
+  const real = finalStages(parseDockerfile(text, 'Dockerfile'))
+    .flatMap((one) => one.instructions)
+    .filter((one) => one.name === 'cmd' || one.name === 'entrypoint');
+  return lines.length !== real.length || lines.some((one) => /[\\`\t]/.test(one));
 }
 
 const webPorts: readonly number[] = [80, 3000, 5000, 8000, 8080];

@@ -68,7 +68,7 @@ function assignedIn(text: string, packages: string): Found {
     : { name, isFactory: false, isAsync };
 }
 
-export function programsAtTop(folder: Folder): string[] {
+function programsAtTop(folder: Folder): string[] {
   return folder.names('.').filter((one) => /^(?!test|conftest)[a-z]\w*\.py$/i.test(one));
 }
 

@@ -8,10 +8,10 @@ import {
   pythonVersionOf,
 } from './python-packages.ts';
 import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
-import { skippedSetup } from './skipped-setup.ts';
 import { buildStep, excludeFlags, volumeSteps } from './steps.ts';
 import { fill, installLine, listOf } from './template.ts';
 import { isMainDatabase } from '../model/revisions/override.ts';
+import { namesReleases, releaseSuffix } from './base-tags.ts';
 
 /** What differs between Django and other frameworks. */
 type Server = Pick<Recipe, 'migrate' | 'volumes' | 'generates' | 'notes' | 'warnings'> & {
@@ -54,6 +54,8 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
     title: `${server.title} (Python ${version}, ${packages.file ?? 'no list of packages'})`,
     dockerfile: fill('python.dockerfile', {
       version,
+      release: releaseSuffix('python', version, options),
+      collect: namesReleases(options) ? fill('python-libraries.dockerfile') : '',
       tool: packages.tool,
       install: [...packages.instructions, ...(extras.length > 0 ? [pipInstall(extras)] : [])]
         .join('\n')
@@ -61,7 +63,9 @@ export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | n
       build: build && `COPY ${sources} .\n${build}`,
       source: build === '' ? sources : '--from=build /app',
       volumes: volumeSteps(options, '/app'),
-      libraries: installLine(libraries),
+      // The loader only looks in /usr/lib for a library that Debian's own directories lack.
+      libraries:
+        `${installLine(libraries)}\n${namesReleases(options) ? 'COPY --from=build /libraries /usr/lib' : ''}`.trim(),
       path: server.path.join(':'),
       settings: server.settings,
       port: String(port),
@@ -269,7 +273,7 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
     start,
     path: folder.names('src').length > 0 ? ['/app', '/app/src'] : ['/app'],
     settings: '',
-    warnings: [...own.warnings, ...skippedSetup(folder, start, options)],
+    warnings: own.warnings,
     notes: [],
   };
 }

@@ -164,11 +164,6 @@ export function exampleDotenvIn(folder: Folder): string | undefined {
     );
 }
 
-/** The beginning of a command that runs a program in one of the application's services, and passes its input on. */
-export function execCommand({ owner }: GenerateOptions): string {
-  return owner === undefined ? 'flotilla compose exec -T' : `flotilla exec -i -p ${owner}`;
-}
-
 export function unknownProject(message: string, hint: string): AppError {
   return new AppError({ code: 'CLI_UNKNOWN_PROJECT', message, hint });
 }

@@ -3,6 +3,7 @@ import { parseDockerfile } from '../dockerfile/parse.ts';
 import { keepDataKey } from '../model/generated-keys.ts';
 import { writtenServices } from '../spec/print/add-to-file.ts';
 import { type Edition, firstEdition, newestEdition } from './editions.ts';
+import { renewBasesKey } from '../model/base-images.ts';
 
 /** What the generator has guessed about a project. */
 export type Guesses = {
@@ -22,6 +23,9 @@ export const changedInputs: GuessInputs = { start: '', port: '' };
 /** The generated compose file that an application runs from. */
 export type RunningFile = Guesses & {
   readonly edition: Edition;
+  readonly renewsBases: boolean;
+  /** Whether its commands replace the image's ENTRYPOINT; undefined if it has none. */
+  readonly replacesEntrypoint: boolean | undefined;
   /** null: the project has its own. */
   readonly dockerfile: string | null;
   /** Whether the generated Dockerfile has a stage that builds the project. */
@@ -39,7 +43,9 @@ export function inputsLine({ start, port }: GuessInputs): string {
 
 /** Reads a compose file that any version has generated for a run. */
 export function readRunningFile(text: string): RunningFile {
-  const [web = {}] = writtenServices(text);
+  const services = writtenServices(text);
+  const [web = {}] = services;
+  const commanded = services.find((one) => 'command' in one);
   const dockerfile =
     textIn(recordIn(web, 'build') ?? {}, 'dockerfile_inline').replaceAll('$$', '$') || null;
   const [, start, port] = /\n# inputs: start=(\w+) port=(\w+)\n$/.exec(text) ?? [];
@@ -47,6 +53,8 @@ export function readRunningFile(text: string): RunningFile {
     ...readDockerfile(dockerfile),
     port: Array.isArray(web['expose']) ? Number(web['expose'][0]) : null,
     edition: keepDataKey in web ? newestEdition : firstEdition,
+    renewsBases: recordIn(web, 'build')?.[renewBasesKey] === true,
+    replacesEntrypoint: commanded && 'entrypoint' in commanded,
     dockerfile,
     inputs: start === undefined || port === undefined ? null : { start, port },
   };

@@ -1,6 +1,7 @@
 import type { Folder, Recipe, RecipeOptions } from './recipe.ts';
 import { excludeFlags, withVariables } from './steps.ts';
 import { fill } from './template.ts';
+import { releaseSuffix } from './base-tags.ts';
 
 type Site = {
   readonly title: string;
@@ -10,10 +11,16 @@ type Site = {
   readonly source: string;
   /** Whether index.html answers for unknown paths, because a script in the browser routes them. */
   readonly isSinglePage: boolean;
+  /** See `releaseSuffix`. */
+  readonly release?: string;
 };
 
-export function siteRecipe({ title, build, source, isSinglePage }: Site): Recipe {
-  const server = fill('nginx.dockerfile', { source, fallback: isSinglePage ? '/index.html' : '=404' });
+export function siteRecipe({ title, build, source, isSinglePage, release = '' }: Site): Recipe {
+  const server = fill('nginx.dockerfile', {
+    source,
+    release,
+    fallback: isSinglePage ? '/index.html' : '=404',
+  });
   return {
     title,
     dockerfile: build === '' ? server : `${build}\n${server}`,
@@ -43,5 +50,11 @@ export function pagesDirOf(folder: Folder): string | undefined {
 
 export function htmlRecipe(source: string, options: RecipeOptions): Recipe {
   const title = source === '.' ? 'plain HTML' : `plain HTML in ${source}/`;
-  return siteRecipe({ title, build: '', source: excludeFlags(options) + source, isSinglePage: false });
+  return siteRecipe({
+    title,
+    build: '',
+    source: excludeFlags(options) + source,
+    isSinglePage: false,
+    release: releaseSuffix('nginx', '', options),
+  });
 }

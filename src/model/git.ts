@@ -15,6 +15,8 @@ import type { AppOptions } from './app-options.ts';
 import { type Collection, collection } from './record.ts';
 import { type UploadKind, uploadKinds } from './revisions/upload-kind.ts';
 import type { Variables } from './revisions/variables.ts';
+import type { BaseImages } from './base-images.ts';
+import type { RunInputs } from './run-inputs.ts';
 
 /** A run is finished unless it is `waiting` or `running`. */
 export type GitRun = {
@@ -329,6 +331,13 @@ export type CommitJob = {
   readonly parentFile?: string | undefined;
   /** Whether the files come from `flotilla deploy`. */
   readonly isUpload?: boolean | undefined;
+  readonly inputs?: RunInputs | undefined;
+  /** The variables that belong to the code of the running revision. */
+  readonly formerVariables?: Readonly<Record<string, string>> | undefined;
+  /** The ignored paths that `flotilla deploy` sends. */
+  readonly included?: readonly string[] | undefined;
+  readonly bases?: BaseImages | undefined;
+  readonly startedMs: number;
 };
 
 export type CommitEvent =
@@ -336,4 +345,5 @@ export type CommitEvent =
   | { readonly kind: 'built'; readonly image: string }
   /** The application has new secret variables. */
   | { readonly kind: 'generated' }
+  | { readonly kind: 'bases'; readonly bases: BaseImages }
   | { readonly kind: 'deployed' };

@@ -41,7 +41,7 @@ describe('the Dockerfile', () => {
     [
       'exact engines',
       node({ engines: { node: '22.3.1', pnpm: '9.2.x' } }, { 'pnpm-lock.yaml': '' }),
-      /node:22.3.1 [^]*pnpm@9.2.x/,
+      /node:22.3.1-bookworm [^]*pnpm@9.2.x/,
     ],
     ['a Pipfile', { ...flask, Pipfile: '', 'Pipfile.lock': '' }, 'pipenv sync'],
     [
@@ -56,12 +56,12 @@ describe('the Dockerfile', () => {
     [
       '.nvmrc before engines',
       node({ engines: { node: '20' } }, { '.nvmrc': 'v22.1.0\n' }),
-      'node:22-slim',
+      'node:22-trixie-slim',
     ],
-    ['a code name', node({}, { '.nvmrc': 'lts/iron' }), 'node:20-slim'],
-    ['an open range', node({ engines: { node: '>=18.17' } }), 'node:24-slim'],
-    ['a closed range', node({ engines: { node: '>= 18 < 22' } }), 'node:20-slim'],
-    ['alternatives', node({ engines: { node: '^20.19.0 || ^22.12.0' } }), 'node:22-slim'],
+    ['a code name', node({}, { '.nvmrc': 'lts/iron' }), 'node:20-trixie-slim'],
+    ['an open range', node({ engines: { node: '>=18.17' } }), 'node:24-trixie-slim'],
+    ['a closed range', node({ engines: { node: '>= 18 < 22' } }), 'node:20-trixie-slim'],
+    ['alternatives', node({ engines: { node: '^20.19.0 || ^22.12.0' } }), 'node:22-trixie-slim'],
     [
       'a port in the source',
       node({}, { 'server.js': 'const port = 4000; app.listen(port)' }),

@@ -125,6 +125,13 @@ test('an ARG gets its variable, unless that is a secret or looks like one', () =
   expect([args, withheld]).toEqual([{ SITE: 'a' }, ['API_TOKEN', 'HIDDEN', 'URL']]);
 });
 
+test('a public variable reaches its ARG, whatever its name', () => {
+  const service = { build: { 'x-variables': ['AUTH_HOST'] }, environment: { AUTH_HOST: 'a' } };
+  expect(buildVariablesOf(service, { AUTH_HOST: { value: 'a', isPublic: true } }).args).toEqual({
+    AUTH_HOST: 'a',
+  });
+});
+
 test('any value reaches a generated build unchanged', () => {
   fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'a \'"$`\\\n#~;'.split('')) }), (value) => {

@@ -37,30 +37,6 @@ test('Flask runs in one process', () => {
   expect(made({ 'app.py': flask }).start).not.toContain('--workers');
 });
 
-test('the suggested command runs the setup under __main__ with its conditions, and not its server', () => {
-  const text = `${flask}
-if __name__ == '__main__':
-    # It's needed once.
-    if not app:
-        _init_db('emptied')
-
-    _init_db("$tables")
-    app.run(debug=True)
-`;
-  const word = made({ 'app.py': text }).warnings[0].split(/--start-command |; to end/)[1];
-  const script = `python() { printf '%s\\n' "$2"; }; gunicorn() { echo served; }; eval ${word}`;
-  expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' })).toBe(
-    String.raw`import app as m; exec("if not app:\n    _init_db('emptied')\n_init_db(\"$tables\")", vars(m))` +
-      '\nserved\n',
-  );
-  expect(made({ 'app.py': text }, { startCommand: 'gunicorn app:app' }).warnings).toEqual([]);
-});
-
-test('a block that only starts the server gets no warning', () => {
-  const main = "if __name__ == '__main__':\n  app = create_app()\n  print(int('1'))\n  app.run()";
-  expect(made({ 'app.py': flask + main }).warnings).toEqual([]);
-});
-
 test("Django's uploads get a warning until the user has decided whether they are public", () => {
   const files = {
     'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')",
@@ -94,24 +70,10 @@ test('Django runs in the directory of manage.py', () => {
   expect(start).toMatch(/^env -C src\/ python manage.py collectstatic .* && env -C src\/ gunicorn /);
 });
 
-test('a setup that may drop tables is not suggested for each start', () => {
-  const main = "if __name__ == '__main__':\n  with app.app_context():\n    init_db()\n    app.run()";
-  const { warnings } = made({ 'app.py': flask + main, 'tables.sql': 'DROP TABLE a' });
-  expect(warnings).toEqual([
-    expect.stringMatching(/^(?!.*--start-command).*only once: flotilla compose exec/),
-  ]);
-});
-
 test("Django's committed database gets a warning that says how to get an account", () => {
   const { warnings } = made(
     { 'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')", 'db.sqlite3': '' },
     { owner: 'shop' },
   );
   expect(warnings).toEqual([expect.stringContaining('-p shop web python manage.py createsuperuser')]);
-});
-
-test('a setup in a try block that removes a file is suggested once, as valid Python', () => {
-  const main =
-    "def init_db():\n  os.remove('a')\nif __name__ == '__main__':\n  try:\n    init_db()\n    app.run()";
-  expect(made({ 'app.py': flask + main }).warnings.join()).toMatch(/only once.*exec\("if True:/);
 });

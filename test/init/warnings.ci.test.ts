@@ -1,7 +1,4 @@
-import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { sourceFolder } from '../../src/deploy/source-folder.ts';
-import { unrunMigrations } from '../../src/init/unrun-migrations.ts';
 import { run, server } from './run.ts';
 
 test.for([
@@ -21,37 +18,13 @@ test.for([
     "NODE_ENV from the repository's .env",
     { variables: { NODE_ENV: { value: 'x' } } },
   ],
-  [{ 'create_db.js': '' }, 'create_db.js seems to create', { migrateCommand: 'none' }],
-  [
-    { 'package.json': { scripts: { start: 'node a', 'setup-db': 'x' } } },
-    'setup-db seems to create',
-    { migrateCommand: 'none' },
-  ],
   [{ 'example.env': 'MAIL=a' }, 'without a value here: MAIL', { variables: { MAIL: { value: 'x' } } }],
   [
     { 'example.env': 'PORT=1', 'a.js': 'sign(process.env.KEY)' },
     'the code names variables without a value here: KEY',
     { variables: { KEY: { value: 'x' } } },
   ],
-  [
-    { 'db.js': 'export default { development: {} }' },
-    'env set shop NODE_ENV=development',
-    { variables: { NODE_ENV: { value: 'x' } } },
-  ],
-  [{ 'a.js': 'open("./.data/a.db")' }, '--volume /app/.data', { volumes: ['.data'] }],
-  [
-    { 'a.js': "save('public/uploads/')" },
-    '--volume /app/public/uploads',
-    { override: 'services: {web: {volumes: ["up:/app/public/uploads"]}}\nvolumes: {up: {}}' },
-  ],
   [{ 'a.js': 'open("sqlite:////tmp/a.db")' }, '--volume /tmp/a.db', { volumes: ['/tmp/a.db'] }],
-  [
-    {
-      'package.json': { scripts: { start: 'node a', build: 'tsc' }, dependencies: { prisma: '^7.1.0' } },
-    },
-    "--build-command 'prisma generate && npm run build'",
-    { buildCommand: 'prisma generate && npm run build' },
-  ],
   [
     {
       'package.json': { ...server['package.json'], dependencies: { pg: '8' } },
@@ -83,23 +56,15 @@ test.for([
 );
 
 test.for([
-  ["new Pool({ host: 'localhost', database: 'a', password: 'b' })", /a.js:1 connects to a database/],
-  ["connect('postgres://me:pw@127.0.0.1/a')", /a.js:1 connects to a database/],
-  ["connect(process.env.URL ?? 'postgres://localhost/a')", /^$/],
-  ["listen({ host: 'localhost' })", /^$/],
-  ["get('/uploads'); require('./routes/uploads'); open(dir + '/x/a.db'); open('./a.db')", /^$/],
   ["open('db/a.db'); open('/tmp/a.png')", /^$/],
   ["new Database(':memory:')", /a.js:1 has a database in memory.*--volume \/data/],
   ["open(mode === 'test' ? ':memory:' : 'a.db')", /^$/],
-  ["listen(process.env.PORT)\nconnect('mongodb://localhost/a')", /a.js:2 connects to a database/],
 ] as const)('the source %s gets the warnings %s', async ([text, expected]) => {
   expect((await run({ ...server, 'a.js': text, 'db/.keep': '' })).warnings).toMatch(expected);
 });
 
-test('a Containerfile is not passed over silently', async () => {
-  expect((await run({ ...server, Containerfile: 'FROM node' })).warnings).toContain(
-    'rename it to Dockerfile',
-  );
+test.for(['Containerfile', 'dockerfile'])('a %s is not passed over silently', async (name) => {
+  expect((await run({ ...server, [name]: 'FROM node' })).warnings).toContain('rename it to Dockerfile');
 });
 
 test('without an example, the variables that the sources read without a default are named', async () => {
@@ -109,57 +74,6 @@ test('without an example, the variables that the sources read without a default 
     'b.py': "f(os.environ['MAIL'], os.getenv('MODE', 'a'), os.environ.get('SIZE') or 1)",
   });
   expect(warnings).toContain('without a value here: JWT_KEY, MAIL. ');
-});
-
-test.for(['', 'CREATE DATABASE mine;\n\\c mine\n'])(
-  'a schema that begins with %j is loaded into the added database',
-  async (head) => {
-    const files = { ...server, 'db/schema.sql': `${head}CREATE TABLE a();\n` };
-    const { warnings, cwd } = await run(files, { databases: ['postgres'] });
-    const [, print] = /^.*once: (.*) \| flotilla exec -i -p shop db psql;.*\n$/.exec(warnings);
-    expect(execFileSync('sh', ['-c', print], { cwd, encoding: 'utf8' })).toBe('CREATE TABLE a();\n');
-    expect((await run(files, { databases: ['postgres'], migrateCommand: 'none' })).warnings).toBe('');
-  },
-);
-
-test('a script for seeding is only named if it creates tables', async () => {
-  const files = { 'package.json': { scripts: { start: 'node a', 'seed-db': 'node db/fill.js' } } };
-  expect((await run({ ...files, 'db/fill.js': 'CREATE TABLE a' })).warnings).toContain('seed-db seems');
-  expect((await run({ ...files, 'db/fill.js': 'INSERT INTO a' })).warnings).toBe('');
-});
-
-test.for([
-  [true, 'api', 'command: uvicorn a:app', 'RUN pip install --upgrade pip', {}],
-  [true, '.', '', 'COPY migrations .', {}],
-  [false, 'api', '', '', { migrateCommand: 'none' }],
-  [false, 'api', 'command: [alembic, upgrade, head]', '', {}],
-  [false, 'api', 'command: /start', '', {}],
-  [false, 'api', '', 'ENTRYPOINT ["./run.sh"]', {}],
-  [false, 'api', '', 'CMD ["npm", "start"]', {}],
-] as const)(
-  'own compose file, warning of migrations: %s for %s, %j, %j, %j',
-  async ([isWarned, dir, keys, step, options]) => {
-    const files = {
-      'compose.yaml': `services: {web: {build: ${dir}, ${keys}}}`,
-      [`${dir}/Dockerfile`]: `FROM a\n${step}`,
-      [`${dir}/alembic.ini`]: '',
-      [`${dir}/package.json`]: { scripts: { prestart: 'alembic upgrade head' } },
-    };
-    const { services, cwd, warnings } = await run(files, options);
-    const checkout = { top: sourceFolder(cwd), topDir: cwd };
-    expect(warnings).toBe('');
-    expect(
-      unrunMigrations({ name: 'shop', services }, checkout, { ...options, suggest: String }),
-    ).toEqual(
-      isWarned ? [expect.stringContaining('flotilla exec -p shop web alembic upgrade head;')] : [],
-    );
-  },
-);
-
-test('a script that creates tables is named with its command, unless the server imports it', async () => {
-  const files = { ...server, 'db/populate.js': 'query("CREATE TABLE a")' };
-  expect((await run(files)).warnings).toContain('flotilla exec -i -p shop web node db/populate.js;');
-  expect((await run({ ...files, 'a.js': 'require("./db/populate")' })).warnings).toBe('');
 });
 
 test("a migration is suggested with the project's script for its tool", async () => {
@@ -194,3 +108,20 @@ test.for([{}, { 'compose.yaml': 'services: {web: {build: .}}' }])(
     expect((await run({ ...files, 'production.py': line })).warnings).toBe('');
   },
 );
+
+test('the warning about a key ends when the service gets the variable, and not when that is stored', async () => {
+  const files = {
+    'compose.yaml': 'services: {web: {build: .}}',
+    'a.js': "secret = process.env.KEY || 'cat'",
+  };
+  const variables = { KEY: { value: 'x' } };
+  expect((await run(files, { variables })).warnings).toMatch(/secret key.*env_file: \.env/);
+  expect((await run(files, { variables, override: 'services: {web: {env_file: .env}}' })).warnings).toBe(
+    '',
+  );
+});
+
+test("a key in the directory of a tool for development is not the server's", async () => {
+  const manifest = { ...server['package.json'], devDependencies: { '@runner/core': '1' } };
+  expect((await run({ 'package.json': manifest, 'runner/a.js': "secret = 'cat'" })).warnings).toBe('');
+});

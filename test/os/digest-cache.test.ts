@@ -22,7 +22,7 @@ test('only reads files that have changed, or have no stamp', () => {
       names.push(name);
       return sha256Of(name);
     });
-    expect(found.map((one) => one.digest)).toEqual(Object.keys(stamps).map(sha256Of));
+    expect(found).toEqual(Object.keys(stamps).map(sha256Of));
     return names;
   };
   expect(namesRead({ same: '1', changed: '1', fresh: '' })).toEqual(['same', 'changed', 'fresh']);

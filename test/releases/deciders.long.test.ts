@@ -110,6 +110,8 @@ const others = fc.constantFrom(
   { 'manage.py': manage },
   { 'site/manage.py': manage },
   { Dockerfile: 'FROM a\nCMD serve --port 9100' },
+  { Dockerfile: 'FROM a\nCMD serve \\\n --port 9100' },
+  { Dockerfile: 'FROM a AS dev\nCMD serve --port 9100\nFROM b\nENTRYPOINT serve' },
   { Dockerfile: 'FROM a\nEXPOSE 9200 80' },
 );
 const project: fc.Arbitrary<Record<string, string | object>> = fc

@@ -70,7 +70,10 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'sim-operators',
   ],
   'src/daemon': ['e2e/product/{shutdown,lost-store,crash}', 'e2e/cluster/lab', 'e2e/rootless/*'],
-  'src/deploy': ['e2e/product/{deploy-module,fullstack,large-contexts}', 'e2e/cluster/deploy-election'],
+  'src/deploy': [
+    'e2e/product/{deploy-inputs,deploy-module,deploy-results,fullstack,large-contexts}',
+    'e2e/cluster/deploy-election',
+  ],
   'src/{deploy/commit,init}': ['e2e/product/generated*', 'e2e/releases/*-pushes*', 'releases/*'],
   'src/{docker,server/docker}': ['e2e/docker/*'],
   'src/{dockerfile,*/build}': ['e2e/product/{build*,git-builds,links}', 'conformance'],

@@ -11,7 +11,10 @@ import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
 import { changedOptionRecords } from '../../model/app-options.ts';
-import { generatedFileRecords } from './records.ts';
+import { generatedFileRecords, includedRecords } from './records.ts';
+import { baseImageRecords } from '../../model/base-images.ts';
+import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
+import { sourceOfRevision } from '../../cluster/decide/revisions/kept-source.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
 const buildCpuShares = 128;
@@ -31,7 +34,7 @@ const otherMachine: Machine = { totalBytes: 0, freeBytes: 0, missing: ['cpu', 'm
 
 /** What the process of a run is to do. Errors: DAEMON_GIT_FAILED if no node may build. */
 export function commitJobOf(
-  { queries, engine, nodeId }: Pick<Context, 'queries' | 'engine' | 'nodeId'>,
+  { queries, engine, nodeId, clock }: Pick<Context, 'clock' | 'queries' | 'engine' | 'nodeId'>,
   { project, settings }: { readonly project: string; readonly settings: GitSettings },
   place: Pick<CommitJob, 'dir' | 'commit' | 'isUpload'>,
 ): CommitJob {
@@ -49,6 +52,7 @@ export function commitJobOf(
     });
   const parent = parentOfPreview(queries, project);
   const isHere = builder === undefined || builder.id === nodeId;
+  const working = workingRevision(queries.view(), project);
   return {
     ...place,
     projectName: project,
@@ -71,6 +75,10 @@ export function commitJobOf(
       parent === null
         ? undefined
         : generatedFileOf(storedRevision(queries.view(), parent, null)?.source),
+    formerVariables: working === null ? undefined : sourceOfRevision(queries.view(), working)?.given,
+    included: queries.record(includedRecords, project)?.value,
+    bases: queries.record(baseImageRecords, project)?.value,
+    startedMs: clock.nowMs(),
     testVariables: variablesOf(queries, { project, set: 'tests' }),
   };
 }

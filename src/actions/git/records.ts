@@ -19,6 +19,7 @@ import { workingRevision } from '../../cluster/decide/releases/begin-release.ts'
 import { changedOptionRecords } from '../../model/app-options.ts';
 import { followedTagRecords } from './followed-tag.ts';
 import { type CodeOrigin, codeOrigin } from '../../model/code-origin.ts';
+import { baseImageRecords } from '../../model/base-images.ts';
 
 /** `id` tells it from an earlier source with the same name. */
 export type StoredSource = {
@@ -44,6 +45,11 @@ export const uploadRecords: Collection<StoredSource> = collection('upload-source
 /** The repository that the uploads of a source have come from. */
 export const originRecords: Collection<{ readonly sourceId: string; readonly origin: CodeOrigin }> =
   collection('upload-origins', object({ sourceId: text, origin: codeOrigin }));
+/** The paths that `flotilla deploy` sends although Git ignores them. */
+export const includedRecords: Collection<readonly string[]> = collection(
+  'upload-includes',
+  listOf(text),
+);
 export const deliveryRecords: Collection<readonly string[]> = collection('git-deliveries', listOf(text));
 /** The IDs of the images that runs have built. */
 export const imageRecords: Collection<readonly string[]> = collection('git-images', listOf(text));
@@ -117,6 +123,8 @@ export function forgetRuns(table: RecordTable, project: string): void {
     pauseRecords,
     uploadRecords,
     originRecords,
+    includedRecords,
+    baseImageRecords,
     followedTagRecords,
     changedOptionRecords,
     generatedFileRecords,

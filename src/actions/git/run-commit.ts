@@ -18,7 +18,12 @@ import { removeTree } from '../../os/files.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { missingPermits, permitCommand } from '../../model/confine/permits.ts';
 import { defaultDirOf } from '../confine/own-dir.ts';
-import { openJail, startSourceProcess } from '../projects/source-process.ts';
+import {
+  openJail,
+  startSourceProcess,
+  type IdleProcess,
+  prepareSourceProcess,
+} from '../projects/source-process.ts';
 import { settlementsOf, undoSettlement } from '../revisions/settled-options.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
@@ -37,8 +42,10 @@ import {
 import { getFiles, type RunFiles } from './run-files.ts';
 import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
-import { humanDuration } from '../../base/units.ts';
 import type { RunJob } from '../../model/source-jobs.ts';
+import { closingLines } from './closing-lines.ts';
+import { storeBases } from './store-bases.ts';
+import type { BaseImages } from '../../model/base-images.ts';
 
 export type GitParts = Context & { readonly manager: ManagerParts };
 
@@ -78,6 +85,7 @@ export class CommitRun {
   #commit: string | undefined;
   #releaseId: string | undefined;
   #isCancelling = false;
+  #bases: BaseImages | undefined;
 
   constructor(parts: RunParts, subject: Subject, term: AbortSignal) {
     const { project, run, source } = subject;
@@ -129,11 +137,13 @@ export class CommitRun {
     if (isFinished(this.#run())) return;
     const ended = await this.#attempt().catch((error: unknown) => this.#endAfter(error));
     if (this.#term.aborted) return;
-    const trial = ended.state === 'deployed' ? this.#presentRelease()?.trial : undefined;
-    if (trial !== undefined)
-      this.log.add(
-        `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if this version fails, it is taken back`,
-      );
+    const release = ended.state === 'deployed' ? this.#presentRelease() : undefined;
+    if (release?.state === 'succeeded')
+      for (const line of closingLines(this.#parts.queries.view(), project, release)) this.log.add(line);
+    await storeBases(this.#parts, project, {
+      bases: this.#bases,
+      isDeployed: ended.state === 'deployed',
+    });
     await this.#endSettlement(ended);
     await this.#tidyImages();
     await this.#store({ ending: undefined, ...ended, endedMs: clock.nowMs() });
@@ -165,8 +175,9 @@ export class CommitRun {
     let files: RunFiles | undefined;
     try {
       const signal = AbortSignal.any([this.#term, this.#stop.signal]);
+      using prepared = prepareSourceProcess();
       files = await getFiles(this.#parts, { places, checkout, log: this.log, signal });
-      const { commit, logins } = files;
+      const { commit } = files;
       if (files.fetched !== undefined) await this.#store(files.fetched, files.knownHosts);
       this.#commit = commit;
       const repeated = deploysAgain(run, this.#runs(), commit)
@@ -179,7 +190,7 @@ export class CommitRun {
         );
       if (repeated !== null) return repeated;
       this.reconsider();
-      return await this.#deploy({ jail: jail.root, dir, commit }, logins);
+      return await this.#deploy({ jail: jail.root, dir, commit }, files, prepared);
     } finally {
       if (files?.isReusable === true)
         await checkout
@@ -193,7 +204,8 @@ export class CommitRun {
 
   async #deploy(
     place: Record<'jail' | 'dir' | 'commit', string>,
-    logins: RunFiles['logins'] = [],
+    { logins = [], inputs }: RunFiles,
+    prepared: IdleProcess,
   ): Promise<End> {
     this.#stop.signal.throwIfAborted();
     const { project } = this.#subject;
@@ -221,17 +233,20 @@ export class CommitRun {
         {
           kind: 'run',
           ...job,
+          inputs,
           jail: place.jail,
           logins: [...logins, ...(settings.logins ?? [])],
           env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() },
         },
         AbortSignal.any([this.#term, kill.signal]),
+        prepared,
       );
       this.#stop.signal.addEventListener('abort', () => child.stop(clock));
       for await (const event of child.events) {
         if (event.kind === 'deployed') return { state: 'deployed' };
         if (event.kind === 'built') await noteImage(this.#parts, project, event.image);
         else if (event.kind === 'generated') this.#hideVariables();
+        else if (event.kind === 'bases') this.#bases = event.bases;
         else this.log.add(event.text);
       }
       throw this.#stop.signal.reason ?? new Error('the process of the run has ended without a result');

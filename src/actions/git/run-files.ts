@@ -6,6 +6,7 @@ import type { KeptCheckout, Places } from './kept-checkout.ts';
 import type { RunLog } from './run-log.ts';
 import { awaitSender, receiveUpload } from './uploads/receive-upload.ts';
 import { senderKey, type Senders } from './uploads/senders.ts';
+import type { RunInputs } from '../../model/run-inputs.ts';
 
 /** What a run knows once its files are in place. */
 export type RunFiles = {
@@ -17,6 +18,7 @@ export type RunFiles = {
   readonly knownHosts?: string;
   /** From an upload. */
   readonly sizeBytes?: number;
+  readonly inputs?: RunInputs | undefined;
   readonly logins?: readonly RegistryLogin[] | undefined;
 };
 
@@ -40,7 +42,7 @@ export async function getFiles(
     () => parts.senders.get(senderKey(places.project, upload.id)),
     waiting,
   );
-  const { logins } = sender.request;
+  const { logins, inputs } = sender.request;
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
@@ -49,7 +51,7 @@ export async function getFiles(
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
     );
-  return { commit, isReusable: true, sizeBytes, logins };
+  return { commit, isReusable: true, sizeBytes, logins, inputs };
 }
 
 async function fromRepository(

@@ -18,6 +18,7 @@ import { isUp } from '../../model/container.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 import { mountRowsOf } from '../../cluster/decide/locations/mount-rows.ts';
+import { runningTrial } from '../../cluster/decide/releases/running-trial.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
 export async function describeStatus(
@@ -79,6 +80,7 @@ export async function describeStatus(
     desired: (services.get(name) ?? []).reduce((sum, one) => sum + one.desiredReplicas, 0),
     ready: (services.get(name) ?? []).reduce((sum, one) => sum + one.readyReplicas, 0),
     ...(isUnknown(name) ? { isUnknown: true } : {}),
+    trialEndsMs: runningTrial(queries.view(), name, clock.nowMs())?.trial.endsMs,
     urls: (routed.get(name) ?? [])
       .flatMap((one) => one.routes.map((route) => urlOf(route, ports ?? {})))
       .sort(),

@@ -14,6 +14,7 @@ import { startedServices } from './preflight.ts';
 import { type LookupParts, TagLookups } from './tag-lookups.ts';
 import { possibleNodesAfter } from './possible-nodes.ts';
 import { runningImage } from '../../cluster/decide/docker-clients/kept-copies.ts';
+import { addedDatabaseOf } from '../../model/data/added-database.ts';
 
 type Options = {
   /** The node on which the user has built, pulled or loaded images. */
@@ -70,6 +71,7 @@ export class ImageChoice {
     const byName = new Map(this.#deployed.map((one) => [one.name, one]));
     const keptImages = new Set(deployment.redeploy?.keptImages);
     const { run } = deployment;
+    const isRun = deployment.commit !== undefined && deployment.redeploy === undefined;
     // A one-off container runs what its service runs.
     const ofRun = byName.get(run?.of ?? '');
     if (run !== undefined && ofRun !== undefined && keptImages.has(ofRun.name)) {
@@ -85,9 +87,11 @@ export class ImageChoice {
         ? 'always'
         : pullPolicyOf(spec, deployment.options);
       const given = deployment.images?.[serviceName];
+      // Anything may have moved the tag of an added database, so only `database upgrade` follows it.
+      const isHeld = isRun && policy !== 'always' && addedDatabaseOf(serviceName, spec) != null;
       const isKept =
         given !== undefined ||
-        (keptImages.has(serviceName) && service?.image != null) ||
+        ((isHeld || keptImages.has(serviceName)) && service?.image != null) ||
         ((resolveImage ?? 'always') !== 'always' && service?.image?.digest != null);
       const pin = isKept
         ? (given ?? (service && runningImage(parts.queries.view(), service)) ?? null)

@@ -3,7 +3,7 @@ import { errorFromEnvelope } from '../../base/error-envelope.ts';
 import { randomHexId } from '../../base/ids.ts';
 import { ensureDir } from '../../os/files.ts';
 import { type Jail, makeJail } from '../../os/isolation/jail.ts';
-import { startWorker, outOfHeap } from '../../os/node-child.ts';
+import { startWorker, outOfHeap, type NodeChild } from '../../os/node-child.ts';
 import { withOomScoreAdj, oomScoreAdj } from '../../os/oom-score.ts';
 import type { NodeParts } from '../context.ts';
 import { EventQueue } from '../event-queue.ts';
@@ -21,7 +21,20 @@ export type SourceProcess<Event> = {
   readonly stop: (clock: Clock) => void;
 };
 
+export type IdleProcess = Disposable & { readonly child: NodeChild; readonly heapBytesMax: number };
+
 const answerMsMax = 3_000;
+
+/** Starts the process before its job is known, so that it loads its code meanwhile. */
+export function prepareSourceProcess(): IdleProcess {
+  // On a small machine, Node.js has chosen a lower limit.
+  const heapBytesMax = Math.min(limits.loaderHeapBytesMax, getHeapStatistics().heap_size_limit);
+  // The kernel has to kill it before the daemon, even if the daemon could not lower its own score.
+  const child = withOomScoreAdj(oomScoreAdj() < 0 ? 0 : 1000, () =>
+    startWorker('source', { heapBytesMax }),
+  );
+  return { child, heapBytesMax, [Symbol.dispose]: child.kill };
+}
 
 /**
  * Loading a project can take seconds, so a process of its own does it, as a client of this daemon.
@@ -30,15 +43,11 @@ const answerMsMax = 3_000;
 export function startSourceProcess<Job extends SourceJob>(
   job: Job & JobAccess,
   signal: AbortSignal,
+  prepared?: IdleProcess,
 ): SourceProcess<JobEvent<Job>> {
   signal.throwIfAborted();
+  const { child, heapBytesMax } = prepared ?? prepareSourceProcess();
   const queue = new EventQueue<JobEvent<Job>>(1);
-  // On a small machine, Node.js has chosen a lower limit.
-  const heapBytesMax = Math.min(limits.loaderHeapBytesMax, getHeapStatistics().heap_size_limit);
-  // The kernel has to kill it before the daemon, even if the daemon could not lower its own score.
-  const child = withOomScoreAdj(oomScoreAdj() < 0 ? 0 : 1000, () =>
-    startWorker('source', { heapBytesMax }),
-  );
   const send: (order: JobOrder) => void = child.send;
   let hasAnswered = true;
   let cancelTimer: (() => void) | undefined;

@@ -119,9 +119,13 @@ export function editVariables(table: RecordTable, queries: Queries, edit: Variab
     if (one.isInherited === true && !Object.hasOwn(production, name))
       throw unknown({ project }, name, Object.keys(production));
     if (one.value.includes('\0')) throw badRequest(`the value of ${name} contains a NUL character`);
+    if (one.isPublic === true && one.isSecret === true)
+      throw badRequest(`${name} can't be both public and secret`);
+    const isPublic = one.isSecret !== true && (one.isPublic ?? before.get(name)?.isPublic) === true;
     after.set(name, {
+      ...(isPublic && { isPublic }),
       ...(one.isInherited === true ? { value: '', isInherited: true } : { value: one.value }),
-      ...((one.isSecret ?? before.get(name)?.isSecret) === true ? { isSecret: true } : {}),
+      ...(!isPublic && (one.isSecret ?? before.get(name)?.isSecret) === true ? { isSecret: true } : {}),
       ...(one.isGenerated === true ? { isGenerated: true } : {}),
       ...(isLimited(user) ? { isOfDeployer: true } : {}),
     });

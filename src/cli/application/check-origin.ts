@@ -101,7 +101,7 @@ async function hasNeighbour(
   if (own.startsWith(known) || known.startsWith(own)) return false;
   const neighbour = join(directory, relative(`/${own}`, `/${known}`));
   const files = pathExistsSync(neighbour) ? await unignoredFiles(neighbour, env).catch(orNull) : null;
-  return files?.tracked.some((one) => pathExistsSync(join(neighbour, one))) === true;
+  return files?.tracked.some((one) => pathExistsSync(join(neighbour, one.name))) === true;
 }
 
 /** Tells the server where deployed code has come from. The deployment has succeeded, so a failure only warns. */

@@ -27,10 +27,17 @@ export function noteOptions(context: CliContext, project: string, code: KnownCod
 }
 
 /** Writes options as the words of `deploy`. */
-function flagsOf({ files, profiles, trialMs = usualTrialMs, options = {} }: KnownCode): string[] {
+function flagsOf({
+  files,
+  profiles,
+  included = [],
+  trialMs = usualTrialMs,
+  options = {},
+}: KnownCode): string[] {
   return [
     ...files.flatMap((one) => ['--file', one]),
     ...profiles.flatMap((one) => ['--profile', one]),
+    ...included.flatMap((one) => ['--include', one]),
     ...(trialMs === usualTrialMs ? [] : ['--trial', `${trialMs / 1000}s`]),
     ...appOptionRows.flatMap(({ key, flag }) =>
       [options[key] ?? []].flat().flatMap((one) => [flag, String(one)]),

@@ -14,6 +14,7 @@ import { printed } from '../project-diagnostics.ts';
 import { runChange } from '../run-change.ts';
 import { defineAppCommand, isAppName } from '../application/app-command.ts';
 import { awaitRuns } from '../application/await-runs.ts';
+import { showLastLines } from '../application/last-lines.ts';
 
 const show = defineAppCommand(
   'override show',
@@ -73,17 +74,18 @@ function isNamed({ args }: Parsed): boolean {
 export const addRouteCommand = (group: 'domain' | 'ingress'): Definition =>
   defineAppCommand(
     `${group} add`,
-    ({ args: [project = '', host = ''], options }, context) => {
+    async ({ args: [project = '', host = ''], options }, context) => {
       const port = text(options['port']);
       if (port !== null && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
         throw usage(`--port takes a number from 1 to 65535, not "${port}"`);
       const service = text(options['service']) ?? undefined;
-      return editOverride(context, project, {
+      await editOverride(context, project, {
         kind: 'add-route',
         host,
         service,
         port: port === null ? undefined : Number(port),
       });
+      await showLastLines(context, project);
     },
     {
       isNamed,

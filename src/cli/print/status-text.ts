@@ -29,6 +29,11 @@ export function statusText(status: ClusterStatus, nowMs: number, fit: FitAdvice 
     ...(silent.length === 0
       ? []
       : [`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`]),
+    ...applications.flatMap(({ name, trialEndsMs }) =>
+      trialEndsMs === undefined
+        ? []
+        : `The new version of ${name} is on trial, which ends in ${spanOf(trialEndsMs - nowMs)}.`,
+    ),
     ...silences.map(
       (one) => `The ${one.type} ${one.name} is silenced for ${spanOf(one.untilMs - nowMs)}.`,
     ),

@@ -44,7 +44,17 @@ export async function* buildServices(
         kind: 'warning',
         message:
           `the build of ${name} gets no value for ARG ${withheld.join(', ')}, because an image shows its arguments, ` +
-          'and these are secrets or look like passwords: see "Variables in builds" in docs/init.md',
+          `and these are secrets or look like passwords. If one is not: flotilla env set ${project.name} --public KEY=VALUE`,
+      } satisfies DeployEvent);
+    const unmarked = Object.entries(loaded.source.variables ?? {}).flatMap(([key, one]) =>
+      Object.hasOwn(args, key) && one.isPublic !== true ? key : [],
+    );
+    if (unmarked.length > 0)
+      events.write({
+        kind: 'warning',
+        message:
+          `everybody who gets the image of ${name} can read its ARG ${unmarked.join(', ')}. To keep a value out: ` +
+          `flotilla env set ${project.name} --secret KEY=VALUE; to allow it, give --public instead`,
       } satisfies DeployEvent);
     const input = buildInputOf({
       secrets,

@@ -34,10 +34,11 @@ export function buildVariablesOf(
   const hidden = Object.values(stored).filter(
     (one) => one.isSecret === true && one.value.length >= secretCharsMin,
   );
+  const isPublic = (name: string, value: string): boolean =>
+    stored[name]?.isPublic === true && stored[name].value === value;
   const isSecret = ([name, value]: readonly [string, string]): boolean =>
     stored[name]?.isSecret === true ||
-    isSecretName(name) ||
-    hideSecrets(value) !== value ||
+    (!isPublic(name, value) && (isSecretName(name) || hideSecrets(value) !== value)) ||
     hidden.some((one) => value.includes(one.value));
   const named = all.filter(([name]) => wanted.includes(name) && build?.args?.[name] === undefined);
   return {

@@ -70,7 +70,8 @@ function namesOfImage(
   return [image, ...former, ...(project.services[name]?.build?.tags ?? [])].map(familiarPullName);
 }
 
-function basesOf(
+/** The images that a build starts from, except for its named contexts. */
+export function basesOf(
   build: Build,
   { source, environment }: LoadedProject,
   args: readonly string[],

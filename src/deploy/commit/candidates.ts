@@ -11,6 +11,7 @@ import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
 import type { CommitJob } from '../../model/git.ts';
+import { withPinnedBases } from './newer-images.ts';
 
 /** The images of a commit, which have temporary names until it is deployed. */
 export class Candidates {
@@ -34,18 +35,17 @@ export class Candidates {
   }
 
   /** One image at a time, because the limits apply to each step. */
-  async *build({
-    buildLimits: resources,
-    buildNode,
-  }: Pick<CommitJob, 'buildLimits' | 'buildNode'>): Reporting {
+  async *build(job: CommitJob): Reporting {
+    const { buildLimits: resources, buildNode, inputs: { noCache = false } = {} } = job;
     const names = builtOf(this.#all).map(([name]) => name);
     // NOTE: Dockerfiles have the final names, so this comes first.
     const ordered = withBuiltBases(this.#all, { names, args: [] });
-    const renamed = { ...this.rename(ordered), source: { ...this.#all.source, buildsMax: 1 } };
+    const pinned = yield* withPinnedBases(ordered, job, this.#access);
+    const renamed = { ...this.rename(pinned), source: { ...this.#all.source, buildsMax: 1 } };
     if (names.length === 0) return;
     if (buildNode !== undefined) yield { kind: 'note', text: `Building on ${buildNode.hostname}` };
     const access = { ...this.#access, buildNode: buildNode?.id };
-    yield* buildServices(renamed, { names, flags: { ...noBuildFlags, resources } }, access);
+    yield* buildServices(renamed, { names, flags: { ...noBuildFlags, noCache, resources } }, access);
   }
 
   /** The project with the temporary names, also in services that run the image of another one. */

@@ -15,20 +15,23 @@ export async function* commitEvents(
 ): AsyncGenerator<CommitEvent, void, undefined> {
   const logins = givenLogins(job.logins);
   const asEvent = (line: string): CommitEvent => ({ kind: 'line', text: withoutDir(line, job.dir) });
-  const last: CommitEvent[] = [];
+  const [recent, buried]: [CommitEvent[], CommitEvent[]] = [[], []];
   try {
     for await (const event of deployCommit(job, { client, logins, signal })) {
-      if (event.kind === 'warning' && event.isForEnd === true) last.push(...linesOf(event).map(asEvent));
-      else yield* linesOf(event).map(asEvent);
+      if (event.kind === 'warning' && event.isForEnd === true)
+        recent.push(...linesOf(event).map(asEvent));
+      if (event.kind === 'building') buried.push(...recent.splice(0));
+      if (event.kind === 'bases') yield event;
+      yield* linesOf(event).map(asEvent);
       if (event.kind === 'generated') yield { kind: 'generated' };
       if (event.kind === 'build-progress' && event.event.kind === 'built')
         yield { kind: 'built', image: event.event.image };
     }
-    yield* last;
+    yield* buried;
     yield { kind: 'deployed' };
   } catch (error) {
     if (error === signal.reason) return;
-    yield* last;
+    yield* buried;
     yield* placeLines(error).map(asEvent);
     throw error;
   }

@@ -1,13 +1,5 @@
 import { listRevisions } from '../../api/projects.ts';
-import { isAppError, messageOf } from '../../base/app-error.ts';
-import {
-  buildAdvice,
-  failureAdvice,
-  isFailedBuildStep,
-  unusedVariablesAdvice,
-} from '../../init/failure-advice.ts';
-import type { Folder } from '../../init/recipe.ts';
-import { unrunMigrations } from '../../init/unrun-migrations.ts';
+import { isAppError } from '../../base/app-error.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
 import { databasesInMemory } from '../../model/data/database-server.ts';
@@ -32,6 +24,9 @@ import { namesIn } from '../../os/compose-host.ts';
 import { overrideNames } from '../../spec/discover.ts';
 import { checkCommit } from './check-commit.ts';
 import { summaryOf } from '../summary.ts';
+import { generatedChoices, isFailedBuildStep, ownerAdvice } from './failure-advice.ts';
+import { droppedInputs } from './dropped-inputs.ts';
+import { pullServiceImages } from './newer-images.ts';
 
 /**
  * Builds, tests and deploys a checkout. Until the test has passed, the application, its data and the names of its
@@ -45,7 +40,8 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const checkout: ProjectSource = {
     cwd: dir,
     checkoutDir: dir,
-    env: { FLOTILLA_COMMIT: commit },
+    origin: job.isUpload === true ? 'upload' : 'push',
+    env: { ...job.inputs?.variables, FLOTILLA_COMMIT: commit },
     variables: job.variables,
     override: job.override,
     leftOut: job.testService === null ? [] : [job.testService],
@@ -61,7 +57,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const source = yield* withComposeFile(checkout, { ...job, top, owner: parent ?? projectName, client });
   const owner = parent === null ? projectName : `${parent} --for previews`;
   const loaded = yield* loadCheckout(source, [], { owner, client });
-  yield* describeFiles(job, loaded, { top, owner: parent ?? projectName });
+  yield* describeFiles(job, loaded, parent ?? projectName);
   // A test that has no variables gets an empty `.env`, where the application gets its own.
   const forTest = {
     ...source,
@@ -94,6 +90,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   let newest = loaded;
   try {
     yield* checkCommit({ loaded, tested }, access);
+    if (job.inputs?.pull === true) yield* pullServiceImages(loaded.deployment.project, access);
     yield* candidates.build(job);
     if (tested !== null && testService !== null)
       yield* runTest(candidates.rename(tested), { ...job, testService }, access);
@@ -104,8 +101,8 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     access.signal?.throwIfAborted();
   } catch (error) {
     await candidates.remove();
-    if (isGenerated(loaded))
-      for (const message of buildAdvice(error, loaded.deployment.project))
+    if (isGenerated(loaded) && isFailedBuildStep(error))
+      for (const message of generatedChoices(loaded.deployment.project))
         yield { kind: 'warning', message, isForEnd: true };
     else if (isFailedBuildStep(error)) yield* offerGeneratedFile(job, access);
     throw access.signal?.aborted === true ? access.signal.reason : error;
@@ -170,11 +167,7 @@ async function* loadCheckout(
 }
 
 /** `owner`: the application that has the settings of the repository. A preview has none of its own. */
-async function* describeFiles(
-  job: CommitJob,
-  loaded: LoadedProject,
-  { top, owner }: { readonly top: Folder; readonly owner: string },
-): Reporting {
+async function* describeFiles(job: CommitJob, loaded: LoadedProject, owner: string): Reporting {
   const { deployment } = loaded;
   const suggest = (flags: string): string => optionCommand({ owner, isUpload: job.isUpload }, flags);
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
@@ -187,10 +180,7 @@ async function* describeFiles(
         'give it a plain volume',
       isForEnd: true,
     };
-  const checkout = { top, topDir: job.dir };
-  if (!isGenerated(loaded))
-    for (const message of unrunMigrations(deployment.project, checkout, { ...job.options, suggest }))
-      yield { kind: 'warning', message, isForEnd: true };
+  for (const message of droppedInputs(job, loaded)) yield { kind: 'warning', message, isForEnd: true };
   if (job.override !== undefined)
     yield {
       kind: 'note',
@@ -219,7 +209,7 @@ const containerFailures = [
 ] as const;
 
 async function* rollOut(
-  { projectName: project, commit, pushesImages, trialMs, isUpload, variables }: CommitJob,
+  { projectName: project, commit, pushesImages, trialMs }: CommitJob,
   { loaded, candidates }: { readonly loaded: LoadedProject; readonly candidates: Candidates },
   access: Access,
 ): Reporting {
@@ -253,13 +243,10 @@ async function* rollOut(
   } catch (error) {
     if ((await newest()) === before) await candidates.demote();
     if (!containerFailures.some((code) => isAppError(error, code))) throw error;
-    const subject = { owner: parentInName(project) ?? project, isUpload };
-    const advice = isGenerated(loaded)
-      ? failureAdvice(messageOf(error), {
-          hasMigration: 'migrate' in loaded.deployment.project.services,
-          suggest: (flags) => optionCommand(subject, flags),
-        })
-      : unusedVariablesAdvice(loaded.deployment.project, variables);
+    const advice = [
+      ...(isGenerated(loaded) ? generatedChoices(loaded.deployment.project) : []),
+      ...(await ownerAdvice(loaded, access)),
+    ];
     for (const message of advice) yield { kind: 'warning', message, isForEnd: true };
     throw error;
   }

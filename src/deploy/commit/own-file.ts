@@ -1,15 +1,17 @@
 import { relative } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { isForDevelopment } from '../../init/command.ts';
-import { droppedTables } from '../../init/database-doubts.ts';
-import { keysInSources, refusedForms } from '../../init/doubts.ts';
 import { appOptionRows } from '../../model/app-options.ts';
 import { keepDataKey } from '../../model/generated-keys.ts';
 import { writtenServices } from '../../spec/print/add-to-file.ts';
-import type { Reporting } from '../events.ts';
+import { type Reporting, lastOf } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject } from '../read-project.ts';
 import { type ChosenFiles, dotenvWarnings, type RunOptions, variablesIn } from './generated-file.ts';
+import { isAppError } from '../../base/app-error.ts';
+import { loadGenerating } from '../revisions/generated-variables.ts';
+import { adviceOnSources } from '../../init/advice/rules.ts';
+import type { SourceFacts } from '../../init/advice/sources.ts';
 
 /** The compose files of a checkout that a deployment would read, without the stored override file. */
 export function committedFiles(source: ProjectSource): string[] {
@@ -55,11 +57,7 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
     ...(top.text('.env')?.includes('COMPOSE_PROFILES') ? [] : unusedProfile(built, source, options)),
     ...(built.length === 0
       ? []
-      : [
-          ...keysInSources(top, {}, { ...options, variables }),
-          ...droppedTables(top),
-          ...refusedForms(top),
-        ]),
+      : adviceOnSources(top, { ...options, ...(await passedVariables(source, variables)) })),
     ...(built.some((one) => keepDataKey in one) && top.text('.env') !== null
       ? dotenvWarnings(top, variables, options)
       : []),
@@ -85,4 +83,28 @@ function unusedProfile(
       `(${names.join(', ')}); to choose one: ` +
       suggest(`--profile ${shellWord(likely)}`),
   ];
+}
+
+/** Finds which of these variables reach a service that is built, and which others would if they were stored. */
+async function passedVariables(
+  source: ProjectSource,
+  names: readonly string[],
+): Promise<Pick<SourceFacts, 'variables' | 'isPassed'>> {
+  try {
+    const { deployment, files, found } = await lastOf(
+      loadGenerating(source, { services: [] }, { client: null }),
+    );
+    const built = Object.values(deployment.project.services).filter((one) => one.build !== undefined);
+    // A dry run has no values for secrets.
+    const arrives = (name: string): boolean =>
+      built.some(({ environment }) =>
+        source.variables?.[name] ? environment?.[name] != null : environment?.[name],
+      );
+    const readsDotenv = files.reader.provided.has(`${deployment.workingDir}/.env`);
+    return { variables: names.filter(arrives), isPassed: (name) => readsDotenv || found.used.has(name) };
+  } catch (error) {
+    // The run loads the files next, and reports this with its own hints.
+    if (isAppError(error)) return { variables: names };
+    throw error;
+  }
 }

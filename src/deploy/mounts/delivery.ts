@@ -26,6 +26,7 @@ import { type Delivered, warnOfNewlyVisibleData, withWrittenBelow } from './shar
 import { typedEntries } from './typed-files.ts';
 import { without } from './withheld.ts';
 import { type Listing, listWritable, offerOf, packWritable } from './writable-paths.ts';
+import { isShell } from '../origin.ts';
 
 export type Delivery = Delivered & {
   readonly files: Files;
@@ -54,21 +55,20 @@ export async function asRemote(loaded: LoadedProject): Promise<LoadedProject> {
 
 /** Packs the files of a project on this disk, and finds out what its writable paths lack. Errors: ProjectError. */
 export async function* prepareDelivery(delivering: Delivering): Reporting<Delivery> {
-  const { loaded, way, names, access, isLaptop, isPlaced, isLenient = false } = delivering;
+  const { loaded, origin, names, access, isPlaced, isLenient = false } = delivering;
   const all = allMountsOf(loaded).filter((one) =>
     Object.hasOwn(loaded.deployment.project.services, one.serviceName),
   );
   const mounts = all.filter((one) => names.includes(one.serviceName));
-  const isShell = way === 'here' && !isLaptop;
   // The containers of a shell mount such a path where it is.
   const below = new Map(
-    [...(isShell ? [] : partlyWritten(allMountsOf(loaded)))].filter(
+    [...(isShell(origin) ? [] : partlyWritten(allMountsOf(loaded)))].filter(
       ([path]) => all.some((one) => one.source === path) && pathExistsSync(path),
     ),
   );
   const packer = new Packer({
-    mayList: isPlaced && !isShell,
-    ...(isLaptop && { cacheDir: cacheDirOf(loaded.source.env) }),
+    mayList: isPlaced && !isShell(origin),
+    ...(origin.withholdsData && { cacheDir: cacheDirOf(loaded.source.env) }),
   });
   const copied = [...sourcesOf(all, 'source'), ...below.keys()];
   const { copies, unsent } = await packCopies(delivering, { copied, below, packer });
@@ -85,9 +85,9 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
   }
 
   const shared = new Map([...below].filter(([path]) => path in packer.files));
-  const isInRevision = !isLenient && (isPlaced || way === 'checkout');
+  const isInRevision = !isLenient && (isPlaced || origin.directory === 'snapshot');
   const written = [
-    ...sourcesOf(way === 'checkout' ? all : mounts, 'project-data'),
+    ...sourcesOf(origin.directory === 'snapshot' ? all : mounts, 'project-data'),
     ...[...shared.values()].flat(),
   ];
   const listings: Listing[] = [];
@@ -105,7 +105,7 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
     ([path]) => path in packer.files && mounts.some((one) => one.source === path),
   );
   const isSent = ({ offer }: Finding): boolean =>
-    way !== 'checkout' &&
+    origin.directory !== 'snapshot' &&
     (fillKey(offer.path) in packer.files || offers.some(({ path }) => path === offer.path));
   const travelling = [
     ...judged.filter(isSent).map(travellingOf),
@@ -116,7 +116,7 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
     listings.flatMap((one) => one.withheld),
     { access, isOnlyEdits: isLenient, isStarted: delivering.isStarted === true },
   );
-  if (isLaptop && !isLenient) {
+  if (origin.withholdsData && !isLenient) {
     yield* reportWithheldFromCopies(
       loaded,
       used.map(([, one]) => one),
@@ -127,7 +127,9 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
   if (shared.size > 0 && !isLenient)
     yield* warnOfNewlyVisibleData(workingDir, shared, await runningRevision(project.name, access));
   const undelivered = [...findings, ...judged].flatMap(({ offer, answers, unsent: reason }) =>
-    reason !== undefined && answers.length > 0 && !isShell ? mountName(offer.path, workingDir) : [],
+    reason !== undefined && answers.length > 0 && !isShell(origin)
+      ? mountName(offer.path, workingDir)
+      : [],
   );
   return {
     deployment: withWrittenBelow(loaded.deployment, shared),
@@ -146,7 +148,7 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
 
 /** Packs the read-only paths. `unsent`: why a path can't travel. */
 async function packCopies(
-  { loaded, access, isLaptop }: Delivering,
+  { loaded, access, origin }: Delivering,
   {
     copied,
     below,
@@ -156,7 +158,7 @@ async function packCopies(
   const [copies, unsent] = [new Map<string, ScreenedCopy>(), new Map<string, string>()];
   for (const path of copied.filter((one) => pathExistsSync(one))) {
     const written = below.get(path) ?? [];
-    const screened = isLaptop ? await screenCopy(loaded, { path, written }, access) : null;
+    const screened = origin.withholdsData ? await screenCopy(loaded, { path, written }, access) : null;
     if (screened !== null) copies.set(path, screened);
     const { withheld = [] } = screened ?? {};
     const points = [

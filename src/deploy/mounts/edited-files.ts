@@ -14,7 +14,6 @@ import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import { loadProject } from '../load-project.ts';
-import { isLaptopWay } from '../other-nodes.ts';
 import { fromRevision } from '../revisions/from-revision.ts';
 import { tooLarge } from './copies.ts';
 import { placesFiles } from '../older-leader.ts';
@@ -23,6 +22,7 @@ import { type Mounting, mountsOf } from './project-mounts.ts';
 import { type Answer, compare, entriesAt, sendOffers, withContents } from './sending.ts';
 import { databaseDirsOf, screen, without } from './withheld.ts';
 import { filledPathOf } from '../../model/data/file-keys.ts';
+import { originOf } from '../origin.ts';
 
 /** Files that were edited after their application was deployed. */
 
@@ -48,9 +48,13 @@ export async function* bringEditedFiles(
   // The files of a push or of the editor are in no directory.
   if (!revision?.source || revision.commit !== undefined || !pathExistsSync(revision.source.workingDir))
     return;
-  const way = client.remoteHost === undefined ? 'here' : 'remote';
-  if (way === 'here' && revision.source.isRemote === true) return;
-  if (!isWithin(revision.source.workingDir, cwd) && !(way === 'here' && revision.hasDirectory)) return;
+  const origin = await originOf({ hasPaths: true }, client);
+  if (origin.directory === 'node' && revision.source.isRemote === true) return;
+  if (
+    !isWithin(revision.source.workingDir, cwd) &&
+    !(origin.directory === 'node' && revision.hasDirectory)
+  )
+    return;
   const variables = await client.call(readVariables, { project: projectName });
   const loading = loadProject(fromRevision(revision, { cwd, env: {}, projectName, variables }), {
     services: [],
@@ -61,13 +65,11 @@ export async function* bringEditedFiles(
   const deployment = { ...step.value.deployment, isConfined: revision.isConfined };
   const loaded = { ...step.value, deployment, source: { ...step.value.source, env } };
   const names = services.length > 0 ? services : Object.keys(deployment.project.services);
-  const isLaptop = await isLaptopWay(way, client);
   const { files, offers } = yield* prepareDelivery({
     loaded,
-    way,
+    origin,
     names,
     access,
-    isLaptop,
     isPlaced: (await placesFiles(projectName, access)) === true,
     isLenient: true,
   });

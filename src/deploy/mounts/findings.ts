@@ -1,17 +1,23 @@
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { inspectNode, listNodes } from '../../api/nodes.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
-import { isNameOfFile, type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
-import { pathExistsSync } from '../../os/sync-files.ts';
+import { isNameOfFile, type ReadMount, sourcesOf, projectDirOf } from '../../model/data/mount-kinds.ts';
+import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
-import { type Way } from './project-mounts.ts';
 import type { Answer, Offer } from './sending.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
+import { namesIn } from '../../os/compose-host.ts';
+import { joinParts, openArchive, hasList } from '../../os/packed-files.ts';
+import { runningRevision } from './laptop-files.ts';
+import type { Origin } from '../origin.ts';
+import { limits } from '../../base/limits.ts';
 
 /** What the nodes have said about a path of the project. `unsent`: why its files can't be sent. */
 export type Finding = {
@@ -22,7 +28,7 @@ export type Finding = {
 
 type Reporter = {
   readonly loaded: LoadedProject;
-  readonly way: Way;
+  readonly origin: Origin;
   readonly mounts: readonly ReadMount[];
   readonly access: Access;
   readonly isLenient?: boolean;
@@ -40,7 +46,7 @@ export async function* reportFindings(findings: readonly Finding[], reporter: Re
     (await (asked ??= pathsWithData(reporter))).some((one) => isWithin(one, path));
   const remarks: Remark[] = [];
   for (const one of findings) remarks.push(...(await unsentRemarks(one, reporter, isOnNode)));
-  remarks.push(...missingFiles(findings, reporter), ...differing(findings, reporter));
+  remarks.push(...(await emptyMounts(findings, reporter)), ...differing(findings, reporter));
   remarks.push(...(await pathsOfNode(reporter, isOnNode)));
   const diagnostics = remarks.map(({ path, ...remark }): Diagnostic => {
     const { serviceName = '', index = 0 } = mounts.find((one) => one.source === path) ?? {};
@@ -54,7 +60,7 @@ export async function* reportFindings(findings: readonly Finding[], reporter: Re
 
 async function unsentRemarks(
   { offer: { path, entries }, answers, unsent }: Finding,
-  { loaded, way, isLenient = false, isInRevision }: Reporter,
+  { loaded, origin, isLenient = false, isInRevision }: Reporter,
   isOnNode: (path: string) => Promise<boolean>,
 ): Promise<Remark[]> {
   const shown = mountName(path, loaded.deployment.workingDir);
@@ -72,7 +78,7 @@ async function unsentRemarks(
   const isThere = answers.some(({ result }) => result?.wasEmpty === false) || (await isOnNode(path));
   const nodes = answers.map((one) => one.hostname).join(', ');
   // A node that has not answered gets the files of the revision later.
-  if (isThere || isLenient || way === 'here' || (isInRevision && unsent === undefined))
+  if (isThere || isLenient || origin.directory === 'node' || (isInRevision && unsent === undefined))
     return [
       {
         path,
@@ -90,24 +96,58 @@ async function unsentRemarks(
   ];
 }
 
-/** A missing path becomes a directory, which is a mistake if it has the name of a file. */
-function missingFiles(findings: readonly Finding[], { loaded, way }: Reporter): Remark[] {
-  return findings.flatMap(({ offer: { path, entries }, answers }): Remark[] => {
-    const isMissing =
-      entries.length === 0 && !pathExistsSync(path) && answers.every((one) => one.result?.wasEmpty);
-    if (!isMissing || !isNameOfFile(path)) return [];
-    const message =
-      `the project has no file ${mountName(path, loaded.deployment.workingDir)}, ` +
-      'so the mount gets an empty directory';
+/** Names the mounts that get no files. A writable one usually begins like that, unless it has the name of a file. */
+async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Promise<Remark[]> {
+  const { loaded, origin, mounts } = reporter;
+  const readOnly = origin.emptyMount === 'allow' ? [] : sourcesOf(mounts, 'source');
+  const missing = findings.flatMap(({ offer: { path, entries }, answers }) =>
+    entries.length === 0 && !pathExistsSync(path) && answers.every((one) => one.result?.wasEmpty)
+      ? path
+      : [],
+  );
+  const paths = [
+    ...missing.filter((path) => isNameOfFile(path) || readOnly.includes(path)),
+    ...(origin.files === 'disk' ? readOnly.filter(hasOnlyPlaceholders) : []),
+  ];
+  const remarks: Remark[] = [];
+  for (const path of paths) {
+    const shown = mountName(path, loaded.deployment.workingDir);
+    const message = `the project has no ${isNameOfFile(path) ? 'file' : 'files in'} ${shown}, so the mount gets an empty directory`;
     const hint =
-      way === 'checkout' && basename(path) === '.env'
+      origin.directory === 'snapshot' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
-        : way === 'checkout'
-          ? 'commit the file; for one that must not be committed, ' +
-            'see "Files that must not be committed" in docs/override.md'
-          : 'add the file to the project, or remove the mount';
-    return [{ path, severity: 'warning', message, hint }];
-  });
+        : origin.toSend(shellWord(relative(projectDirOf(loaded.deployment), path)));
+    if (origin.emptyMount === 'stop' && missing.includes(path) && (await runsWithFiles(path, reporter)))
+      remarks.push({
+        path,
+        severity: 'error',
+        message: `the project lacks ${shown}, so the mount would lose the files that it has now`,
+        hint: `${hint}; if they should go, remove the mount, or commit an empty ${shown}/.gitkeep`,
+      });
+    else remarks.push({ path, severity: 'warning', message, hint });
+  }
+  return remarks;
+}
+
+function hasOnlyPlaceholders(path: string): boolean {
+  return statFileSync(path)?.isDirectory === true && namesIn(path).isSubsetOf(placeholders);
+}
+
+/** Whether the running revision has a copy of this path with real files. */
+async function runsWithFiles(
+  path: string,
+  { loaded: { deployment }, access }: Reporter,
+): Promise<boolean> {
+  const revision = await runningRevision(deployment.project.name, access);
+  if (revision?.source == null) return false;
+  const copy = revision.mounted[join(revision.source.workingDir, relative(deployment.workingDir, path))];
+  if (copy === undefined) return false;
+  if (hasList(copy.parts[0] ?? '')) return true;
+  const opened = await openArchive(joinParts(copy.parts), 2 * limits.deployedFilesUnpackedMax);
+  return (
+    typeof opened === 'string' ||
+    opened.some((one) => one.kind !== 'dir' && !placeholders.has(basename(one.name)))
+  );
 }
 
 function differing(
@@ -147,12 +187,14 @@ function differing(
 
 /** Paths such as `../media` or `~/certs` look like those of the caller's machine. */
 async function pathsOfNode(
-  { loaded: { deployment }, way, mounts }: Reporter,
+  { loaded: { deployment }, origin, mounts }: Reporter,
   isOnNode: (path: string) => Promise<boolean>,
 ): Promise<Remark[]> {
   const topDir = deployment.workingDir.split('/', 2).join('/');
   const paths: string[] = [];
-  for (const path of way === 'remote' ? sourcesOf(mounts, 'data-elsewhere', 'files-elsewhere') : [])
+  for (const path of origin.directory === 'remote'
+    ? sourcesOf(mounts, 'data-elsewhere', 'files-elsewhere')
+    : [])
     if (isWithin(topDir, path) && !(await isOnNode(path))) paths.push(path);
   if (paths[0] === undefined) return [];
   const what = paths.length === 1 ? 'is a path' : 'are paths';
@@ -160,8 +202,8 @@ async function pathsOfNode(
   return [{ path: paths[0], severity: 'warning', message }];
 }
 
-async function pathsWithData({ way, access: { client } }: Reporter): Promise<string[]> {
-  if (way !== 'remote') return [];
+async function pathsWithData({ origin, access: { client } }: Reporter): Promise<string[]> {
+  if (origin.directory !== 'remote') return [];
   const nodes = await client.call(listNodes, {});
   const inspected = await Promise.all(nodes.map(({ id }) => client.call(inspectNode, { node: id })));
   return inspected.flatMap(({ data = [] }) =>

@@ -10,28 +10,19 @@ import type { Deployment } from '../../model/deployment.ts';
 import type { LoadedProject } from '../load-project.ts';
 import type { Mount } from '../../model/project.ts';
 import type { Access } from '../access.ts';
+import type { Origin } from '../origin.ts';
 
 export type Mounting = Pick<
   Deployment,
   'project' | 'workingDir' | 'checkoutDir' | 'isConfined' | 'isRemote'
 >;
 
-/**
- * Where the files of a project are.
- * - `here`: the caller is on the node that deploys, which has the files.
- * - `remote`: the caller has them on another machine.
- * - `checkout`: they are those of a pushed commit.
- */
-export type Way = 'here' | 'remote' | 'checkout';
-
 export type Delivering = {
   readonly loaded: LoadedProject;
-  readonly way: Way;
+  readonly origin: Origin;
   /** The services that are deployed. */
   readonly names: readonly string[];
   readonly access: Access;
-  /** The files are a developer's own, so its databases and env files are withheld. */
-  readonly isLaptop: boolean;
   /** The cluster keeps files with their revision, wherever they come from. */
   readonly isPlaced: boolean;
   /** The containers start right after the deployment. */

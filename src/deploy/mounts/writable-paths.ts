@@ -11,6 +11,7 @@ import { screenWritable } from './laptop-files.ts';
 import { allMountsOf, type Delivering, mountsOf } from './project-mounts.ts';
 import { compare, emptyFileAt, entriesAt, type Offer } from './sending.ts';
 import { type Withheld, without } from './withheld.ts';
+import { isShell } from '../origin.ts';
 
 /* Lists the writable paths of a project, compares them with the nodes, and packs them for the revision. */
 
@@ -29,7 +30,7 @@ const emptyDir = {
 
 /** An offer without files. */
 export function offerOf(
-  { loaded, way, isPlaced }: Delivering,
+  { loaded, origin, isPlaced }: Delivering,
   mounts: readonly ReadMount[],
   path: string,
 ): Offer {
@@ -38,12 +39,12 @@ export function offerOf(
   const isGlobal = specs.some((one) => one.mode?.startsWith('global') === true);
   // A service also follows the constraints of those with which it shares data.
   const hasConstraints =
-    way === 'here' &&
+    origin.directory === 'node' &&
     Object.values(loaded.deployment.project.services).some(
       (one) => (one.deploy?.placement?.constraints ?? []).length > 0,
     );
   const mount = isPlaced ? { target: own[0]?.target ?? '', hasConstraints } : undefined;
-  return { path, entries: [], isComplete: false, isGlobal, isLocal: way === 'here', mount };
+  return { path, entries: [], isComplete: false, isGlobal, isLocal: origin.directory === 'node', mount };
 }
 
 /** Lists a writable path, and compares it with the nodes. null: the containers mount the caller's own files. */
@@ -52,32 +53,31 @@ export async function listWritable(
   path: string,
   packer: Packer,
 ): Promise<Listing | null> {
-  const { loaded, way, access, isLaptop } = delivering;
+  const { loaded, origin, access } = delivering;
   const empty = offerOf(delivering, allMountsOf(loaded), path);
   const ask = (offer: Offer): ReturnType<typeof compare> => compare(loaded.deployment, offer, access);
   let asked: ReturnType<typeof compare> | undefined;
   const isLacking = async (): Promise<boolean> =>
     (await (asked ??= ask(empty))).some((one) => one.result?.wasEmpty);
   // Usually this node has the path itself, and reading its files would take long.
-  const isOnlyHere = way === 'here' && (await (asked ??= ask(empty))).length === 0;
+  const isOnlyHere = origin.directory === 'node' && (await (asked ??= ask(empty))).length === 0;
   if (isOnlyHere) return listForMoves(delivering, empty, packer);
-  const screened = way === 'checkout' ? [] : screenWritable(loaded, path);
+  const screened = origin.directory === 'snapshot' ? [] : screenWritable(loaded, path);
   // A database in the directory of a shell keeps its service on this node, whatever the constraints say.
   if (
-    !isLaptop &&
+    !origin.withholdsData &&
     !empty.isGlobal &&
     screened.some((one) => one.kind === 'database') &&
     (await isLacking())
   )
     return null;
-  const withheld = isLaptop ? screened : [];
-  const below = way === 'here' && delivering.isPlaced ? writtenBelow(loaded, path) : [];
+  const withheld = origin.withholdsData ? screened : [];
+  const below = origin.directory === 'node' && delivering.isPlaced ? writtenBelow(loaded, path) : [];
   const { entries, unsent } = withheld.some((one) => one.path === path)
     ? { entries: await asWithheldWhole(path, isLacking), unsent: undefined }
     : await listFiles(delivering, { path, withheld: [...withheld, ...below], packer, isLacking });
   // Files that are too large to travel keep the service here, too.
-  if (!isLaptop && way === 'here' && !empty.isGlobal && unsent !== undefined && (await isLacking()))
-    return null;
+  if (isShell(origin) && !empty.isGlobal && unsent !== undefined && (await isLacking())) return null;
   // An older daemon can't be told which entries are withheld, and would take them for removed ones.
   const isComplete =
     entries !== null &&
@@ -97,9 +97,9 @@ async function listForMoves(
   empty: Offer,
   packer: Packer,
 ): Promise<Listing | null> {
-  const { loaded, isPlaced, isLaptop, isLenient } = delivering;
+  const { loaded, isPlaced, origin, isLenient } = delivering;
   const { path } = empty;
-  const isOfShell = !isLaptop && loaded.deployment.isConfined !== true;
+  const isOfShell = isShell(origin) && loaded.deployment.isConfined !== true;
   if (!isOfShell || !isPlaced || isLenient === true) return null;
   if (writtenPaths(loaded).some((one) => isWithin(one, path))) return null;
   const withheld = writtenBelow(loaded, path);
@@ -142,7 +142,7 @@ async function asWithheldWhole(path: string, isLacking: () => Promise<boolean>):
 }
 
 async function listFiles(
-  { loaded, way, isPlaced }: Delivering,
+  { loaded, origin, isPlaced }: Delivering,
   listing: {
     path: string;
     withheld: readonly Pick<Withheld, 'path'>[];
@@ -152,7 +152,7 @@ async function listFiles(
 ): Promise<{ readonly entries: SentEntry[] | null; readonly unsent: string | undefined }> {
   const { path, withheld, packer } = listing;
   const { env } = loaded.source;
-  const tracked = way === 'checkout' ? null : await trackedNames(path, env);
+  const tracked = origin.directory === 'snapshot' ? null : await trackedNames(path, env);
   const hasNoGit =
     isPlaced && tracked?.size === 0 && (await checkoutOf(loaded.deployment.workingDir, env)) === null;
   const written = sourcesOf(
@@ -199,12 +199,12 @@ export function packWritable(
   { offer, answers }: Listing,
   packer: Packer,
 ): string | undefined {
-  const { loaded, way, isLaptop } = delivering;
+  const { loaded, origin } = delivering;
   const { path, entries } = offer;
   if (!hasFiles(entries) && !isCreated(loaded, path)) return undefined;
   const code = entries.filter(isCode);
   const unsent = packer.addFill(fillKey(path), path, code.length > 0 ? code : [emptyDir]);
-  if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
+  if (unsent !== undefined || origin.directory === 'snapshot' || entries.length === 0) return unsent;
   // A path that has files never gets those outside version control. It only has to know that they aren't removed.
   const isLacking = answers.length === 0 || answers.some((one) => one.result?.wasEmpty !== false);
   const seeded = entries.map((one): SentEntry =>
@@ -212,7 +212,7 @@ export function packWritable(
       ? one
       : { ...emptyDir, name: one.name, claim: 'withheld' },
   );
-  const isLocal = way === 'here' && !isLaptop && loaded.deployment.isConfined !== true;
+  const isLocal = isShell(origin) && loaded.deployment.isConfined !== true;
   return packer.addSeed(seedKey(path), path, { entries: seeded, ...(isLocal && { isLocal }) });
 }
 

@@ -41,6 +41,7 @@ export function fromRevision(
   const listed = envFile.length === 0 ? [] : [...readEnvironment({ cwd, env }, { envFile }).environment];
   return {
     ...changes,
+    origin: changes.texts === undefined ? 'revision' : 'editor',
     cwd: source.workingDir,
     env: Object.fromEntries([
       ['HOME', source.home],

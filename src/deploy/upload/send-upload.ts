@@ -37,7 +37,7 @@ export async function* sendUpload(
         const change = changeBetween([...differing.values()].flat(), own);
         const { written } = change;
         differing.clear();
-        const content = packFiles(directory, JSON.stringify(change), written);
+        const content = packFiles(directory, JSON.stringify(change), written, upload.contents);
         // The log goes on meanwhile, because it says why the leader refuses files.
         client
           .call(sendUploadFiles, { project, id, body: content }, ended)

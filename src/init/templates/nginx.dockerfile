@@ -1,4 +1,4 @@
-FROM nginx:stable
+FROM nginx:stable{{release}}
 COPY <<'END' /etc/nginx/nginx.conf
 pid /tmp/nginx.pid;
 error_log stderr;

@@ -1,4 +1,4 @@
-FROM node:{{version}} AS build
+FROM node:{{version}}{{release}} AS build
 {{tool}}
 ENV PATH={{path}}:$PATH
 WORKDIR /app

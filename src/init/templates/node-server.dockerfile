@@ -1,6 +1,6 @@
 {{build}}
 
-FROM node:{{version}}-slim
+FROM node:{{version}}{{release}}-slim
 {{tool}}
 {{libraries}}
 # A volume at /data gets this owner, so the server can write to it.

@@ -1,12 +1,13 @@
-FROM python:{{version}} AS build
+FROM python:{{version}}{{release}} AS build
 {{tool}}
 RUN python -m venv /opt/venv
 ENV VIRTUAL_ENV=/opt/venv PATH=/opt/venv/bin:$PATH
 WORKDIR /app
 {{install}}
+{{collect}}
 {{build}}
 
-FROM python:{{version}}-slim
+FROM python:{{version}}-slim{{release}}
 {{libraries}}
 RUN install -d -o 1000 -g 1000 /app /data /home/app
 ENV PATH=/opt/venv/bin:$PATH PYTHONPATH={{path}} PYTHONUNBUFFERED=1 HOME=/home/app PORT={{port}}

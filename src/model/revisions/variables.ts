@@ -22,11 +22,13 @@ export const variable = named(
   'Variable',
   '`isSecret`: lists and logs hide it. `isInherited`: it has the value that production has. `isOfDeployer`: a ' +
     'deployer has set it, so a deployment that uses it is limited to the permits of the application. ' +
+    '`isPublic`: an image may have it as a build argument, whatever its name. ' +
     '`isGenerated`: the cluster has chosen the value, so a restore may replace it. ' +
     '`notInEffect`, only in a list, says why the containers that run do not have its value.',
   object({
     value: text,
     isSecret: optional(flag),
+    isPublic: optional(flag),
     isInherited: optional(flag),
     isOfDeployer: optional(flag),
     isGenerated: optional(flag),

@@ -11,7 +11,23 @@ import { shellWord } from '../../base/shell-word.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Names relative to the directory. A tracked file may have been deleted. */
-export type CheckoutFiles = Readonly<Record<'tracked' | 'untracked', readonly string[]>>;
+export type CheckoutFiles = {
+  readonly tracked: readonly TrackedFile[];
+  readonly untracked: readonly string[];
+};
+
+/** A file as Git's index has it. */
+export type TrackedFile = {
+  readonly name: string;
+  /** The beginning of `name` that leads to its submodule, with the slash; '' outside of one. */
+  readonly repository: string;
+  readonly mode: string;
+  readonly object: string;
+  /** Git was told not to look for its changes. */
+  readonly isHidden: boolean;
+  /** Its attributes give it other bytes in every checkout. */
+  readonly isConverted: boolean;
+};
 
 /** The commit of a checkout. `hasChanges`: a tracked file differs from it. */
 export type Head = Readonly<Record<'commit' | 'author' | 'subject', string>> & {
@@ -43,7 +59,15 @@ export async function headOf(dir: string, env: Environment): Promise<Head | null
   const format = ['--no-show-signature', '--format=%H%n%an%n%s'];
   const [shown, edits] = await Promise.all([
     git(dir, env, ['log', '-1', '--ignore-missing', ...format, 'HEAD', '--']),
-    git(dir, env, ['--no-optional-locks', 'status', '--porcelain', '--untracked-files=no', '--', '.']),
+    git(dir, env, [
+      '--no-optional-locks',
+      'status',
+      '--porcelain',
+      '--untracked-files=no',
+      '--ignore-submodules=untracked',
+      '--',
+      '.',
+    ]),
   ]);
   const [commit = '', author = '', subject = ''] = shown.split('\n');
   return commit === '' ? null : { commit, author, subject, hasChanges: edits !== '' };
@@ -91,22 +115,45 @@ async function listFiles(
 ): Promise<CheckoutFiles> {
   const list = async (...words: readonly string[]): Promise<string[]> =>
     (await git(dir, env, [...flags, 'ls-files', '-z', ...words])).split('\0').slice(0, -1);
-  const found = { tracked: [] as string[], untracked: [] as string[] };
+  const found = { tracked: [] as TrackedFile[], untracked: [] as string[] };
+  const lines = await list('-v', '--stage', '--others', '--exclude-standard');
+  const hasAttributes = lines.some((line) => line.endsWith('.gitattributes'));
+  // NOTE: some versions of Git miss attributes if all patterns are in a subdirectory. The last one matches nothing.
+  const having = (...attributes: readonly string[]): Promise<string[]> =>
+    list(...attributes.map((one) => `:(attr:${one})`), ':(top).git');
+  const converted = new Set(hasAttributes ? await having('eol=crlf', 'ident') : []);
   // A line is `? NAME`, or `TAG MODE OBJECT STAGE<tab>NAME`. Source: git-ls-files(1).
-  for (const line of await list('-t', '--stage', '--others', '--exclude-standard')) {
+  for (const line of lines) {
     const isTracked = !line.startsWith('?');
-    const name = line.slice(isTracked ? line.indexOf('\t') + 1 : 2);
-    if (line.startsWith('M')) throw incomplete(`${name} has a merge conflict`, 'resolve it: git status');
-    if (line.startsWith('S') && lstatSync(join(dir, name), { throwIfNoEntry: false }) === undefined)
+    const start = isTracked ? line.indexOf('\t') + 1 : 2;
+    const [tag, mode, name] = [line.charAt(0), line.slice(2, 8), line.slice(start)];
+    if ('Mm'.includes(tag)) throw incomplete(`${name} has a merge conflict`, 'resolve it: git status');
+    if ('Ss'.includes(tag) && lstatSync(join(dir, name), { throwIfNoEntry: false }) === undefined)
       throw incomplete(`this sparse checkout lacks ${name}`, 'git sparse-checkout disable');
-    if (isTracked ? line.startsWith('160000', 2) : name.endsWith('/')) {
+    if (isTracked ? mode === '160000' : name.endsWith('/')) {
       const inner = await listInnerRepository(dir, name, env);
-      for (const one of inner.tracked) found[isTracked ? 'tracked' : 'untracked'].push(join(name, one));
+      for (const one of inner.tracked)
+        if (isTracked)
+          found.tracked.push({
+            ...one,
+            name: `${name}/${one.name}`,
+            repository: `${name}/${one.repository}`,
+          });
+        else found.untracked.push(join(name, one.name));
       for (const one of inner.untracked) found.untracked.push(join(name, one));
-    } else found[isTracked ? 'tracked' : 'untracked'].push(name);
+    } else if (isTracked) {
+      const object = line.slice(9, start - 3);
+      found.tracked.push({
+        name,
+        repository: '',
+        mode,
+        object,
+        isHidden: tag !== 'H',
+        isConverted: converted.has(name),
+      });
+    } else found.untracked.push(name);
   }
-  if (found.tracked.some((name) => name.endsWith('.gitattributes')))
-    for (const name of await list(':(attr:filter=lfs)')) await refusePointer(join(dir, name));
+  if (hasAttributes) for (const name of await having('filter=lfs')) await refusePointer(join(dir, name));
   return found;
 }
 
@@ -156,13 +203,24 @@ function incomplete(message: string, hint: string): AppError {
 }
 
 /** Runs Git with the user's settings. A hook's variables would point it at another repository than that of `cwd`. */
-async function git(cwd: string, env: Environment, words: readonly string[]): Promise<string> {
+export async function git(
+  cwd: string,
+  env: Environment,
+  words: readonly string[],
+  { input, indexFile }: { readonly input?: string; readonly indexFile?: string } = {},
+): Promise<string> {
   const environment = Object.fromEntries(
     Object.entries(env).flatMap(([name, value]) =>
       value === undefined || /^GIT_(?!CONFIG|EXEC_PATH)/.test(name) ? [] : [[name, value]],
     ),
   );
-  const options = { cwd, environment, outputBytesMax: 256 * 1024 * 1024 };
+  if (indexFile !== undefined) environment['GIT_INDEX_FILE'] = indexFile;
+  const options = {
+    cwd,
+    environment,
+    ...(input !== undefined && { input }),
+    outputBytesMax: 256 * 1024 * 1024,
+  };
   const ran = await run(['git', '-c', 'core.fsmonitor=', ...words], options).catch(() => null);
   if (ran?.code === 0 && !ran.isCut) return ran.stdout;
   throw new AppError({

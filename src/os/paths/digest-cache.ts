@@ -5,22 +5,23 @@ import { dirname } from 'node:path';
 /** `stamp`: see `stampOf`. The digest of a file with an empty stamp is not remembered. */
 type Stamped = { readonly name: string; readonly stamp: string };
 
-const digestChars = 64;
-
-/** Finds the SHA-256 of these files of `dir`. It only calls `read` for those that have changed since the last call. */
+/** Finds the digests of these files of `dir`. It only calls `read` for those that have changed since the last call. */
 export function cachedDigests<File extends Stamped>(
   { dir, cacheDir }: { readonly dir: string; readonly cacheDir: string },
   files: readonly File[],
   read: (file: File) => string,
-): (File & { readonly digest: string })[] {
+): string[] {
   const path = `${cacheDir}/digests/${hash('sha256', dir)}`;
   const cached = readCache(path);
-  const found = files.map((one) => ({ ...one, digest: cached.get(keyOf(one)) ?? read(one) }));
-  writeCache(
-    path,
-    found.filter((one) => one.stamp !== '').map((one) => one.digest + keyOf(one)),
-  );
-  return found;
+  const parts: string[] = [];
+  const digests = files.map((one) => {
+    const key = keyOf(one);
+    const digest = cached.get(key) ?? read(one);
+    if (one.stamp !== '') parts.push(digest, key);
+    return digest;
+  });
+  writeCache(path, parts);
+  return digests;
 }
 
 /** Names one version of a file. Some file systems give all files the same inode number, so the name counts, too. */
@@ -30,8 +31,10 @@ function keyOf({ name, stamp }: Stamped): string {
 
 function readCache(path: string): ReadonlyMap<string, string> {
   try {
-    const lines = readFileSync(path, 'utf8').split('\0');
-    return new Map(lines.map((line) => [line.slice(digestChars), line.slice(0, digestChars)]));
+    const parts = readFileSync(path, 'utf8').split('\0');
+    const digests = new Map<string, string>();
+    for (let at = 0; at + 1 < parts.length; at += 2) digests.set(parts[at + 1] ?? '', parts[at] ?? '');
+    return digests;
   } catch {
     return new Map();
   }

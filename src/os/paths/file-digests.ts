@@ -5,6 +5,7 @@ import { cacheDirOf } from '../cache-dir.ts';
 import { stampOf } from '../file-stamp.ts';
 import { cachedDigests } from './digest-cache.ts';
 import { sha256OfFile } from './project-entries.ts';
+import { createHash } from 'node:crypto';
 
 /** `program`: a file with the x bit. `stamp`: see `stampOf`. */
 export type FoundFile = {
@@ -40,22 +41,33 @@ export function findFiles(dir: string, names: readonly string[]): FoundFile[] {
   );
 }
 
-/**
- * Adds the SHA-256 of each file, and the target of each link. The user's cache remembers the digests by their stamps,
- * so only changed files are read. Errors: CLI_CHECKOUT.
- */
+/** `digest`: its SHA-256, or the target of a link. `object`: the name that Git gives to these very bytes. */
+export type DigestedFile = Omit<FoundFile, 'stamp'> & Readonly<Record<'digest' | 'object', string>>;
+
+/** Adds the digests. The user's cache remembers them by stamps, so only changed files are read. Errors: CLI_CHECKOUT. */
 export function withDigests(
   dir: string,
   files: readonly FoundFile[],
-  env: Readonly<Record<string, string | undefined>>,
-): (Omit<FoundFile, 'stamp'> & { readonly digest: string })[] {
-  const read = ({ name, kind }: FoundFile): string =>
-    reading(name, () =>
-      kind === 'link' ? readlinkSync(`${dir}/${name}`) : sha256OfFile(`${dir}/${name}`),
-    );
-  return cachedDigests({ dir, cacheDir: cacheDirOf(env) }, files, read).map(
-    ({ stamp: _stamp, ...one }) => one,
-  );
+  {
+    env,
+    gitHash,
+  }: { readonly env: Readonly<Record<string, string | undefined>>; readonly gitHash: 'sha1' | 'sha256' },
+): DigestedFile[] {
+  const read = ({ name, kind, sizeBytes }: FoundFile): string =>
+    reading(name, () => {
+      const target = kind === 'link' ? readlinkSync(`${dir}/${name}`) : '';
+      const blob = createHash(gitHash).update(
+        `blob ${sizeBytes + Buffer.byteLength(target)}\0${target}`,
+      );
+      const digest = target || sha256OfFile(`${dir}/${name}`, (piece) => blob.update(piece));
+      return `${blob.digest('hex')} ${digest}`;
+    });
+  const digests = cachedDigests({ dir: `${gitHash}:${dir}`, cacheDir: cacheDirOf(env) }, files, read);
+  return files.map(({ name, kind, sizeBytes }, at) => {
+    const both = digests[at] ?? '';
+    const cut = both.indexOf(' ');
+    return { name, kind, sizeBytes, object: both.slice(0, cut), digest: both.slice(cut + 1) };
+  });
 }
 
 function reading<T>(name: string, read: () => T): T {

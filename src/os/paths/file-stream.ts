@@ -34,18 +34,24 @@ const headerBytesMax = 32 * 1024 * 1024;
 
 /**
  * Returns the stream for these files. One that has become shorter is padded with zeros, so that the reader finds its
- * digest wrong.
+ * digest wrong. `contents`: by name, what is sent in place of the files on the disk.
  */
 export function packFiles(
   dir: string,
   header: string,
   entries: readonly Entry[],
+  contents?: ReadonlyMap<string, Uint8Array>,
 ): AsyncIterable<Uint8Array> {
   function* pieces(): Generator<Uint8Array, void, undefined> {
     const length = Buffer.alloc(lengthBytes);
     length.writeUInt32BE(Buffer.byteLength(header));
     yield Buffer.concat([length, Buffer.from(header)]);
     for (const { name, sizeBytes } of entries.filter((one) => one.kind !== 'link')) {
+      const content = contents?.get(name);
+      if (content !== undefined) {
+        yield content;
+        continue;
+      }
       const fd = treeFacts.openFile(Buffer.from(`${dir}/${name}`));
       try {
         for (let at = 0; at < sizeBytes; at += pieceBytes) {

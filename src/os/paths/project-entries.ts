@@ -52,7 +52,8 @@ export function listEntries(
     ...one,
     stamp: one.kind === 'file' ? stampOf(statSync(join(path, one.name), { bigint: true }), nowMs) : '',
   }));
-  return cachedDigests({ dir: path, cacheDir }, stamped, read).map(({ stamp: _stamp, ...one }) => one);
+  const digests = cachedDigests({ dir: path, cacheDir }, stamped, read);
+  return stamped.map(({ stamp: _stamp, ...one }, at) => ({ ...one, digest: digests[at] ?? '' }));
 }
 
 export function fitsLimits(
@@ -96,12 +97,15 @@ function listWithoutReading(
 
 const readBuffer = Buffer.allocUnsafeSlow(1024 * 1024);
 
-export function sha256OfFile(path: string): string {
+export function sha256OfFile(path: string, onPiece?: (piece: Uint8Array) => void): string {
   const hash = createHash('sha256');
   const fd = openSync(path, 'r');
   try {
-    for (let count = 1; count > 0;)
-      hash.update(readBuffer.subarray(0, (count = readSync(fd, readBuffer))));
+    for (let count = 1; count > 0;) {
+      const piece = readBuffer.subarray(0, (count = readSync(fd, readBuffer)));
+      hash.update(piece);
+      onPiece?.(piece);
+    }
   } finally {
     closeSync(fd);
   }

@@ -25,7 +25,7 @@ beforeEach(() => {
   );
 });
 afterEach(() => {
-  rmSync(`${cacheDirOf(env)}/digests/${sha256Of(laptop)}`, { force: true });
+  rmSync(`${cacheDirOf(env)}/digests/${sha256Of(`sha1:${laptop}`)}`, { force: true });
   rmSync(top, { recursive: true });
 });
 
@@ -35,15 +35,18 @@ const namesOf = ({ groups }) => groups.flatMap((one) => one.entries.map(({ name 
 const committed = 'git init -q; git add -A; git commit -qm Start';
 
 /** Plays the command's part, and returns the names of the files that have travelled. */
-async function upload(pack = (change) => packFiles(laptop, JSON.stringify(change), change.written)) {
-  const { groups } = await readCheckout(laptop, env);
+async function upload(
+  pack = (change, contents) => packFiles(laptop, JSON.stringify(change), change.written, contents),
+) {
+  const { groups, contents } = await readCheckout(laptop, env);
   const [theirs, ours, { signal }] = [[], [], new AbortController()];
   const sender = {
     request: { groups: groups.map((one) => one.digest) },
     signal,
     deliver: undefined,
     tell: async (event) => {
-      if (event.kind === 'files-wanted') return sender.deliver(pack(changeBetween(theirs, ours)));
+      if (event.kind === 'files-wanted')
+        return sender.deliver(pack(changeBetween(theirs, ours), contents));
       theirs.push(...event.entries);
       ours.push(...groups[event.number].entries);
     },
@@ -226,3 +229,76 @@ test.for([{ state: 'deployed' }, { state: 'failed' }, { state: 'superseded', rel
     expect(requestAfterPoll(runs, 'c')).toEqual({ trigger: 'poll', commit: 'c' });
   },
 );
+
+const allFiles = "find . -name .git -prune -o -printf '%p %y %m %l\\n' -type f -exec cksum {} + | sort";
+
+test.for(['.', 'app'])(
+  "a clean commit arrives in %s as a clone has it, whatever the laptop's Git is set to",
+  async (dir) => {
+    sh(`mkdir app; cd app; echo a >'a "ü".txt'; echo b >run; chmod +x run; echo c >c.bat; ln -s run link
+    echo '*.bat eol=crlf' >.gitattributes; printf 'd\\r\\n' >dos; cd ..; ${committed}; git clone -q . ../clone
+    git config core.autocrlf true; git config core.fileMode false; git config core.symlinks false
+    rm app/a* app/run app/link; git checkout -q .; chmod -x app/run; chmod +x app/dos`);
+    laptop = join(laptop, dir);
+    await upload();
+    expect(sh(allFiles, server)).toBe(sh(allFiles, join(top, 'clone', dir)));
+    expect(await readCheckout(laptop, env)).toMatchObject({ head: { hasChanges: false }, warnings: [] });
+  },
+);
+
+test.for(['skip-worktree', 'assume-unchanged'])(
+  'an edit under --%s travels, is named, and counts',
+  async (flag) => {
+    sh(`echo live >a; echo b >b; ${committed}; git update-index --${flag} a b; echo mine >a`);
+    await upload();
+    expect(sh('cat a', server)).toBe('mine\n');
+    expect(await readCheckout(laptop, env)).toMatchObject({
+      head: { hasChanges: true },
+      warnings: [expect.stringMatching(/: a$/)],
+    });
+  },
+);
+
+test.for([
+  ['git-crypt', false],
+  ['lfs', false],
+  ['mine', true],
+] as const)('a file of the filter %s stays as it is on the disk', async ([filter, hasChanges]) => {
+  sh(
+    `git config --global filter.${filter}.clean 'tr a-z A-Z'; echo 'a filter=${filter}' >.gitattributes; echo plain >a; ${committed}`,
+  );
+  await upload();
+  expect([sh('cat a', server), (await readCheckout(laptop, env)).head.hasChanges]).toEqual([
+    'plain\n',
+    hasChanges,
+  ]);
+});
+
+test('a name arrives in the form in which Git lists it', async () => {
+  const [parts, composed] = ['e\u0301', '\u00e9'];
+  sh(`echo a >${parts}; git init -q`);
+  writeFileSync(
+    join(top, 'git'),
+    `#!/bin/sh\n${sh('command -v git').trim()} "$@" | sed s/${parts}/${composed}/`,
+    { mode: 0o755 },
+  );
+  env.PATH = `${top}:${env.PATH}`;
+  await upload();
+  expect(sh(`cat ${composed}`, server)).toBe('a\n');
+});
+
+test('untracked files are named, and ignored ones only travel if they are included', async () => {
+  sh(`mkdir -p www/dist new; echo dist >.gitignore; touch www/a www/dist/b www/dist/.env; ${committed}`);
+  const included = await readCheckout(laptop, env, ['www/dist']);
+  expect([namesOf(included), included.head.hasChanges]).toEqual([
+    ['.gitignore', 'www/a', 'www/dist/b'],
+    true,
+  ]);
+  for (const path of ['gone', '../server', '.git'])
+    await expect(readCheckout(laptop, env, [path])).rejects.toThrow('--include');
+  sh('touch www/dump.sql new/a new/b');
+  expect((await readCheckout(laptop, env)).warnings[0].split(/[:,] /).slice(-2).sort()).toEqual([
+    'new',
+    'www/dump.sql',
+  ]);
+});

@@ -4,7 +4,7 @@ import { disks } from './disks.ts';
 
 // What runs get instead of src/actions/git/remote.ts and of a jail: the user's repository, checked out in place.
 
-export { startSourceProcess } from '../releases/fake-process.ts';
+export { prepareSourceProcess, startSourceProcess } from '../releases/fake-process.ts';
 export { generateKey } from '../releases/fake-git.ts';
 
 const jail = '/n1/jail';

@@ -42,6 +42,10 @@ export function clientOn(machine: Machine, signal: AbortSignal, token?: string):
   });
 }
 
+export function prepareSourceProcess() {
+  return undefined;
+}
+
 export function startSourceProcess(given: object, signal: AbortSignal) {
   signal.throwIfAborted();
   const job = JSON.parse(JSON.stringify(given));

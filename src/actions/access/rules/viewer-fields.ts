@@ -35,7 +35,7 @@ describeServices.networks: id version createdMs updatedMs name labels isInternal
 inspectAccess: permission user
 inspectAccess.user: name role projects
 getCa: certificate isRotating nextNode
-inspectCode: files profiles trialMs options origin rollbackRevision
+inspectCode: files profiles included trialMs options origin rollbackRevision
 inspectCode.origin: remotes roots dir
 inspectSwarm: id version createdMs updatedMs settings certificate isRotating
 createUiLink: url networkUrl expiresMs
@@ -47,7 +47,7 @@ CertificateStatus: source state expiresMs renewsMs problem
 CertificateStatus.problem: message hint
 BackupFrequency: everyMs intervalMs
 ClusterStatus: applications problems nodes silences serverErrors protection mounts
-ClusterStatus.applications: name running desired ready urls isInMaintenance isUnknown
+ClusterStatus.applications: name running desired ready urls isInMaintenance isUnknown trialEndsMs
 ClusterStatus.mounts: name kind services nodes
 ClusterStatus.nodes: id hostname usage
 ClusterTuning: addressPools snapshotEntries trailingEntries labels caGeneration

@@ -16,10 +16,12 @@ import { editAppOptions } from '../../revisions/app-options.ts';
 import { urlsOfApplication } from '../previews/actions.ts';
 import { checkApplicationName, checkFiles, checkSettingsSize } from '../put-source.ts';
 import { readLog } from '../read-log.ts';
-import { requestRun, sourceRecords, uploadRecords } from '../records.ts';
+import { requestRun, sourceRecords, uploadRecords, includedRecords } from '../records.ts';
 import { type Sender, senderKey } from './senders.ts';
 import { usualTrialMs } from '../../../model/revisions/trial.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
+import { includedProblem, runInputsProblem } from '../../../model/run-inputs.ts';
+import { servicesDownAfter } from '../../../cluster/decide/releases/crashed-services.ts';
 
 type Input = { readonly project: string; readonly id: string; readonly body: UploadRequest };
 
@@ -70,6 +72,8 @@ export async function* deployUpload(
 function checkRequest({ queries }: ManagerContext, { project, body }: Input): void {
   checkApplicationName(queries, project);
   checkFiles(body.files);
+  const problem = runInputsProblem(body.inputs ?? {}) ?? includedProblem(body.included ?? []);
+  if (problem !== null) throw badRequest(problem);
   if (body.groups.length !== groupCount) throw badRequest(`an upload has ${groupCount} groups`);
   const gap = clusterGap(queries.all('node'), 'uploads');
   if (gap !== null) throw badRequest(gap.message, gap.hint);
@@ -134,8 +138,8 @@ function checkChoice({ queries }: ManagerContext, { project, body }: Input): voi
 async function storeSettings(context: ManagerContext, input: Input): Promise<void> {
   const { records, queries } = context;
   const { project, body } = input;
-  const { files, profiles, trialMs, options } = body;
-  if ((files ?? profiles ?? trialMs ?? options) === undefined) return;
+  const { files, profiles, trialMs, options, included } = body;
+  if ((files ?? profiles ?? trialMs ?? options ?? included) === undefined) return;
   const given = {
     ...(files && { files }),
     ...(profiles && { profiles }),
@@ -151,6 +155,7 @@ async function storeSettings(context: ManagerContext, input: Input): Promise<voi
       checkSettingsSize(source);
       table.put(sources, project, source);
     }
+    if (included !== undefined) table.put(includedRecords, project, included);
     editAppOptions(table, queries, { project, options });
   });
 }
@@ -166,5 +171,10 @@ function endOf(context: ManagerContext, project: string, run: GitRun): UploadEve
     }),
   );
   const revision = workingRevision(queries.view(), project)?.number;
-  return { kind: 'ended', run, revision, urls: urlsOfApplication(context, project), ports };
+  const release = queries.get('project', project)?.release;
+  const result = release?.state === 'succeeded' && {
+    isFirst: release.previousId === null,
+    servicesDown: servicesDownAfter(queries.view(), project, release),
+  };
+  return { kind: 'ended', run, revision, ...result, urls: urlsOfApplication(context, project), ports };
 }

@@ -6,7 +6,14 @@ import type { Queries } from '../../../manager/queries.ts';
 import type { RecordTable } from '../../../manager/records.ts';
 import { type CodeOrigin, originAfter, remoteName, unknownOrigin } from '../../../model/code-origin.ts';
 import { storedAppOptions } from '../../revisions/app-options.ts';
-import { found, originRecords, sourceRecords, tableOf, uploadRecords } from '../records.ts';
+import {
+  found,
+  originRecords,
+  sourceRecords,
+  tableOf,
+  uploadRecords,
+  includedRecords,
+} from '../records.ts';
 
 /** What the server remembers about the code of an application. */
 export function knownCode(queries: Queries, project: string, withRollback: boolean): KnownCode {
@@ -18,6 +25,7 @@ export function knownCode(queries: Queries, project: string, withRollback: boole
     files,
     profiles,
     trialMs,
+    included: table.get(includedRecords, project) ?? undefined,
     options: storedAppOptions(queries, project),
     origin: originAfter(storedOrigin(table, project), { remotes, roots: [] }),
     rollbackRevision: withRollback ? rollbackRevisionOf(queries, project) : undefined,

@@ -26,6 +26,9 @@ import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
 import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
 import { otherTargetNotes } from '../../application/other-target.ts';
 import { note } from '../../remote/announce.ts';
+import { includedPaths, runInputsOf } from './run-inputs.ts';
+import { leftOutWarnings } from './left-out.ts';
+import { showLastLines } from '../../application/last-lines.ts';
 
 /** Variables, the permits of the files and those of a build may each be missing in turn. */
 const attemptsMax = 5;
@@ -39,6 +42,14 @@ export const deployCommand: Definition = defineCommand('deploy', deploy, (comman
       .option('-f, --file <path>', "Compose files; '': the usual ones; none: generate one", collectText)
       .option('--profile <name>', "Profiles to enable; '': none", collectText)
       .option('--env-file <file>', "First store this file's variables, as `env set` does", collectText)
+      .option('--include <path>', "Also send this path, although Git ignores it; '': none", collectText)
+      .option(
+        '--var <key=value>',
+        'For this version only: a variable for the compose files, such as a tag',
+        collectText,
+      )
+      .option('--pull', 'For this run only: pull newer images and base images')
+      .option('--no-cache', 'For this run only: build without the cache')
       .option(...trialFlag)
       .option('--dry-run', 'Show the target, the options, the files and the plan, and store nothing')
       .option('--grant', 'Give the application the permits that it lacks (admins only)'),
@@ -53,6 +64,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     options: appOptionsOf(parsed),
     trialMs: trialMsOf(options),
     profiles: listed('profile'),
+    inputs: runInputsOf(parsed, context),
   };
   const named = listed('file');
   const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
@@ -61,8 +73,16 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   const files = isGenerating
     ? named
     : named?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
+  const typed = listed('include');
+  const included = typed && includedPaths(typed, context, directory);
+  // The connection is made while the files are listed.
+  const asking = knownCodeOf(context, project);
+  const remembered = asking.then(
+    (one) => one.included ?? [],
+    () => [],
+  );
   const [upload, logins] = await Promise.all([
-    readCheckout(directory, context.env),
+    readCheckout(directory, context.env, included ?? remembered),
     allLogins(context.env),
   ]);
   const otherTargets = await otherTargetNotes(context, checkout);
@@ -70,10 +90,11 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   if (machine === undefined) note(context, `${project} on this machine`);
   else machine.announce(project);
   for (const line of otherTargets) note(context, line);
-  const known = await knownCodeOf(context, project);
+  const known = await asking;
   const code = {
     files: files ?? known.files,
     profiles: given.profiles ?? known.profiles,
+    included: included ?? known.included,
     trialMs: given.trialMs ?? known.trialMs,
     options: mergedAppOptions(known.options ?? {}, given.options ?? {}),
   };
@@ -82,11 +103,14 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   noteOptions(context, project, code);
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
+  const order = { upload, code, inputs: given.inputs };
+  for (const text of await leftOutWarnings(context, checkout, order))
+    await context.err.write(`warning: ${plainLine(forShell(context, text))}\n`);
   const envFiles = textList(options['envFile']);
   if (options['dryRun'] === true)
-    return (await import('./dry-run.ts')).printDryRun(context, checkout, { upload, code, envFiles });
+    return (await import('./dry-run.ts')).printDryRun(context, checkout, { ...order, envFiles });
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
-  const settings = { ...given, files, logins };
+  const settings = { ...given, files, included, logins };
   const end = await runUntilDeployed(context, checkout, {
     upload,
     settings,
@@ -94,6 +118,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   });
   if (origin !== null) await rememberOrigin(context, project, origin);
   await context.out.write(forShell(context, successText(project, end)));
+  if (end.isFirst === true) await showLastLines(context, project);
   if (machine === undefined)
     for (const line of [`${project} runs on this machine`, ...otherTargets]) note(context, line);
 }
@@ -135,10 +160,17 @@ function pathInCheckout(path: string, { directory }: Checkout): string {
   return inside;
 }
 
-function successText(project: string, { revision, urls, ports, host }: RunEnd): string {
+function successText(
+  project: string,
+  { revision, urls, ports, host, servicesDown = [] }: RunEnd,
+): string {
+  const caveat =
+    servicesDown.length === 0
+      ? ''
+      : `, but ${servicesDown.join(', ')} ${servicesDown.length === 1 ? 'is' : 'are'} down`;
   const addresses = [...urls, ...ports.map(({ service, port }) => `${host}:${port} (${service})`)];
   return [
-    `Deployed ${project}${revision === undefined ? '' : ` as revision ${revision}`}`,
+    `Deployed ${project}${revision === undefined ? '' : ` as revision ${revision}`}${caveat}`,
     ...addresses.map((one) => `  ${one}`),
     ...(addresses.length > 0 ? [] : [`To give it an address: flotilla domain add DOMAIN -p ${project}`]),
   ]

@@ -13,6 +13,8 @@ import { plainLine } from '../../print/plain-text.ts';
 import { planText } from '../../print/plan.ts';
 import { readDotenvFiles } from '../env/dotenv-files.ts';
 import { chosenFiles } from './chosen-files.ts';
+import { inputLines } from './run-inputs.ts';
+import type { RunInputs } from '../../../model/run-inputs.ts';
 
 const sourceTexts = {
   option: 'from the command line',
@@ -30,7 +32,13 @@ export async function printDryRun(
     upload,
     code,
     envFiles,
-  }: { readonly upload: Upload; readonly code: KnownCode; readonly envFiles: readonly string[] },
+    inputs,
+  }: {
+    readonly inputs: RunInputs | undefined;
+    readonly upload: Upload;
+    readonly code: KnownCode;
+    readonly envFiles: readonly string[];
+  },
 ): Promise<void> {
   const { name, nameSource, server, directory } = target;
   const entries = upload.groups.flatMap((one) => one.entries);
@@ -41,6 +49,7 @@ export async function printDryRun(
     `Application: ${name} (${sourceTexts[nameSource]})`,
     `Directory:   ${directory}`,
     ...(variables.length === 0 ? [] : [`Would store the variables ${variables.join(', ')}`]),
+    ...inputLines(inputs),
     `Would send ${counted(entries.length, 'file')} (${bytesSize(totalBytesOf(entries))}), ` +
       `except those that the server has:`,
     ...entries.map((one) => `  ${one.name}`).sort(),

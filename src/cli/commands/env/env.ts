@@ -49,6 +49,7 @@ const set = defineAppCommand('env set', runSet, {
         'Give these keys the stored values that they had in that revision',
       )
       .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
+      .option('--public', 'Let an image have the values as build arguments, whatever their names')
       .option('--inherit', "For tests and previews: give these keys production's values"),
 });
 
@@ -110,6 +111,7 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   if (all.length === 0)
     throw usage('there is nothing to set: give KEY=VALUE, or --env-file with variables');
   const isSecret = typeof options['secret'] === 'boolean' ? options['secret'] : undefined;
+  const isPublic = options['public'] === true ? true : undefined;
   const keepsExisting = options['keepExisting'] === true;
   const wanted =
     files.length > 0 || keepsExisting
@@ -118,7 +120,9 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   return change(
     parsed,
     context,
-    Object.fromEntries(wanted.map(([name, value]) => [name, { value, isSecret, isInherited }])),
+    Object.fromEntries(
+      wanted.map(([name, value]) => [name, { value, isSecret, isPublic, isInherited }]),
+    ),
   );
 }
 
@@ -179,10 +183,15 @@ async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
   const values = isOnScreen ? hideSecrets(valuesOf(all)) : valuesOf(all);
   const rows = Object.entries(all)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, { isSecret, isInherited, notInEffect }]) => ({
+    .map(([name, { isSecret, isPublic, isInherited, notInEffect }]) => ({
       Name: name,
       Value: isSecret === true ? '***' : (values[name] ?? ''),
-      Note: [isSecret && 'secret', isInherited && 'inherited', notInEffect && effectTexts[notInEffect]]
+      Note: [
+        isSecret && 'secret',
+        isPublic && 'public',
+        isInherited && 'inherited',
+        notInEffect && effectTexts[notInEffect],
+      ]
         .filter(Boolean)
         .join(', '),
     }));

@@ -21,6 +21,8 @@ export async function openJail({ daemon }, dir: string) {
   return { root, close };
 }
 
+export const { prepareSourceProcess } = fake;
+
 export function startSourceProcess(job, signal: AbortSignal) {
   const dir = dirs.get(job.jail);
   if (dir !== undefined) cpSync(job.jail + dir, dir, { recursive: true });

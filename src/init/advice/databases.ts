@@ -1,15 +1,6 @@
-import { shellWord } from '../base/shell-word.ts';
-import { wantedDatabases } from '../model/app-options.ts';
-import { isDatabaseName } from '../model/generated-keys.ts';
-import {
-  execCommand,
-  type Folder,
-  pathsIn,
-  type RecipeOptions,
-  sourcesIn,
-  variablesReadIn,
-} from './recipe.ts';
-import { isMainDatabase } from '../model/revisions/override.ts';
+import { type Folder, type RecipeOptions, sourcesIn, variablesReadIn } from '../recipe.ts';
+import { wantedDatabases } from '../../model/app-options.ts';
+import { isDatabaseName } from '../../model/generated-keys.ts';
 
 const drivers = {
   postgres: /"(?:pg|pg-promise|postgres|postgresql)"|\b(?:psycopg|asyncpg)/i,
@@ -54,32 +45,6 @@ export function missingDatabases(folder: Folder, options: RecipeOptions): string
   });
 }
 
-const localUrl =
-  /['"`](?:postgres(?:ql)?|mysql|mongodb|redis)(?:\+\w+)?:\/\/(?:[^\s/]*@)?(?:localhost|127\.0\.0\.1)\b/;
-const localHost = /\bhost['"]? *[:=] *['"](?:localhost|127\.0\.0\.1)['"]/i;
-
-/** Warns of a file that connects to localhost, and reads no variable that could name another server. */
-export function localDatabases(folder: Folder): string[] {
-  // Django gets its database from the generated settings.
-  const sources = sourcesIn(folder).filter(
-    ({ text }) =>
-      !/\benv\b|environ|getenv|Settings\b|^DATABASES\b/m.test(
-        text.replace(/.*env.*\b(?:PORT|\w*SECRET\w*)\b.*/g, ''),
-      ),
-  );
-  for (const { path, text } of sources) {
-    const hasLogin =
-      /\bpassword['"]? *[:=]/i.test(text) && /\b(?:database|db|dbname)['"]? *[:=]/i.test(text);
-    const found = localUrl.exec(text) ?? (hasLogin ? localHost.exec(text) : null);
-    if (found !== null)
-      return [
-        `${path}:${text.slice(0, found.index).split('\n').length} connects to a database on localhost, but the ` +
-          'container has none; read its address from a variable, such as the DATABASE_URL that --with sets',
-      ];
-  }
-  return [];
-}
-
 /** Warns of SQLite in memory or in /tmp, where the search for data outside volumes doesn't find it. */
 export function volatileDatabases(folder: Folder, { volumes = [], suggest }: RecipeOptions): string[] {
   for (const { path, text } of sourcesIn(folder))
@@ -98,8 +63,7 @@ export function volatileDatabases(folder: Folder, { volumes = [], suggest }: Rec
 }
 
 /** How SQL, SQLAlchemy, Sequelize and TypeORM drop tables. */
-export const tableDrop: RegExp =
-  /\bdrop(?: table|_all)\b|\.sync\(\s*\{\s*force: *true|\bdropSchema: *true/i;
+const tableDrop = /\bdrop(?: table|_all)\b|\.sync\(\s*\{\s*force: *true|\bdropSchema: *true/i;
 const ofTools =
   /migrat|versions\/|seed|populate|reset|setup|scripts?\/|commands?\b|\bcli\b|manage|(?:init|create)[-_]?db/i;
 
@@ -111,28 +75,5 @@ export function droppedTables(folder: Folder): string[] {
   return [
     `${path}:${text.slice(0, text.search(tableDrop)).split('\n').length} drops tables. If that runs when the server ` +
       'starts, each deployment and each restart deletes their rows; move it into a script of its own',
-  ];
-}
-
-/** The lines with which a script chooses a database of its own. Both JavaScript and grep read this pattern. */
-const ownDatabase = String.raw`^((create|drop) database|use|\\c|\\connect) `;
-
-/** Warns of a file with tables for an added database. It may also drop them, so it is only loaded by hand. */
-export function unloadedSchema(folder: Folder, options: RecipeOptions): string[] {
-  const { dir = '.', suggest } = options;
-  const { kind } = wantedDatabases(options).find(isMainDatabase) ?? {};
-  const file = pathsIn(folder).find(
-    (one) => one.endsWith('.sql') && /\bcreate table\b/i.test(folder.text(one) ?? ''),
-  );
-  if (kind === undefined || file === undefined) return [];
-  const path = shellWord(dir === '.' ? file : `${dir}/${file}`);
-  const print = new RegExp(ownDatabase, 'im').test(folder.text(file) ?? '')
-    ? `grep -viE '${ownDatabase}'`
-    : 'cat';
-  const client = kind === 'postgres' ? 'psql' : `sh -c 'mariadb -uapp -p"$MARIADB_PASSWORD" app'`;
-  return [
-    `${path} creates tables, but nothing is known to run it, and an added database starts empty. To load it once: ` +
-      `${print} ${path} | ${execCommand(options)} db ${client}; ` +
-      `to end this warning: ${suggest('--migrate-command none')}`,
   ];
 }

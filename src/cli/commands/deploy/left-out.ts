@@ -1,0 +1,104 @@
+import { basename, join, relative } from 'node:path';
+import { listVariables } from '../../../api/revisions.ts';
+import type { KnownCode } from '../../../api/uploads.ts';
+import { withParents } from '../../../base/absolute-path.ts';
+import { shellWord } from '../../../base/shell-word.ts';
+import { firstOf } from '../../../base/units.ts';
+import { lastOf } from '../../../deploy/events.ts';
+import type { LoadedProject } from '../../../deploy/load-project.ts';
+import { isOfProject, mountsOf } from '../../../deploy/mounts/project-mounts.ts';
+import type { Upload } from '../../../deploy/upload/read-checkout.ts';
+import { placeholders } from '../../../model/data/sent-files.ts';
+import { isLoaderVariable, type RunInputs } from '../../../model/run-inputs.ts';
+import { entriesIn } from '../../../os/compose-host.ts';
+import type { Target } from '../../application/application.ts';
+import { composeFilesOf } from '../../application/check-name.ts';
+import { orNull } from '../../application/or-null.ts';
+import type { CliContext } from '../../context.ts';
+
+type Order = {
+  readonly upload: Upload;
+  readonly code: KnownCode;
+  readonly inputs: RunInputs | undefined;
+};
+
+/** Names what the compose files would get on this machine, but not on the server: variables, and mounted files. */
+export async function leftOutWarnings(
+  context: CliContext,
+  target: Target,
+  { upload, code, inputs }: Order,
+): Promise<string[]> {
+  const { name: project, directory } = target;
+  const files = await composeFilesOf(target, code);
+  // Loading takes time, so it needs a word that can lead to a variable or a mount.
+  const isLead = (word: string): boolean =>
+    ['volumes', 'include', 'extends'].includes(word) || context.env[word] !== undefined;
+  if (!files.some(({ text }) => text.match(/\w+/g)?.some(isLead))) return [];
+  const stored = (await (await context.daemon()).call(listVariables, { project }).catch(orNull)) ?? {};
+  const source = {
+    cwd: directory,
+    checkoutDir: directory,
+    projectName: project,
+    file: files.map((one) => one.path),
+    profile: code.profiles,
+    env: { ...context.env, ...inputs?.variables },
+    // A required secret needs some value.
+    variables: Object.fromEntries(
+      Object.entries(stored).map(([name, one]) => [
+        name,
+        { value: one.isSecret === true ? '1' : one.value },
+      ]),
+    ),
+  };
+  const { loadGenerating } = await import('../../../deploy/revisions/generated-variables.ts');
+  // The run reports the errors of the files.
+  const loaded = await lastOf(
+    loadGenerating(source, { services: [], skipsEnvFiles: true }, { client: null }),
+  ).catch(orNull);
+  if (loaded === null) return [];
+  const isLeftOut = (name: string): boolean =>
+    context.env[name] !== undefined &&
+    context.env[name] !== stored[name]?.value &&
+    stored[name]?.isSecret !== true &&
+    inputs?.variables?.[name] === undefined &&
+    !isLoaderVariable(name);
+  const [names, paths] = [[...loaded.found.used].filter(isLeftOut), unsentInMounts(loaded, upload)];
+  const flags = [...(code.included ?? []), ...paths.slice(0, 1)].map(
+    (one) => `--include ${shellWord(relative(context.cwd, join(directory, one)))}`,
+  );
+  const warnings: string[] = [];
+  if (names.length > 0)
+    warnings.push(
+      `the compose files use ${firstOf(names)}, but your shell's variables are not sent. ` +
+        `For this version: flotilla deploy --var ${names[0]}; for all: flotilla env set ${project} ${names[0]}`,
+    );
+  if (paths.length > 0)
+    warnings.push(
+      `these ignored directories are mounted, but not sent: ${firstOf(paths)}. To send one: flotilla deploy ${flags.join(' ')}`,
+    );
+  return warnings;
+}
+
+/** Lists the directories that stay behind in mounts whose other files travel. The run names the empty mounts. */
+function unsentInMounts({ deployment }: LoadedProject, { directory, groups }: Upload): string[] {
+  const tops = mountsOf(deployment)
+    .filter(isOfProject)
+    .map((one) => relative(directory, one.source));
+  if (tops.length === 0) return [];
+  const names = groups.flatMap((one) => one.entries.map(({ name }) => name));
+  const sent = new Set(['', ...names.flatMap(withParents)]);
+  const withCode = new Set([
+    '',
+    ...names.filter((one) => !placeholders.has(basename(one))).flatMap(withParents),
+  ]);
+  const dirs = new Set(tops.filter((one) => withCode.has(one)));
+  const unsent: string[] = [];
+  for (const dir of dirs)
+    for (const entry of entriesIn(join(directory, dir))) {
+      const path = join(dir, entry.name);
+      if (!entry.isDirectory() || entry.name === '.git' || tops.includes(path)) continue;
+      if (withCode.has(path)) dirs.add(path);
+      else if (!sent.has(path) && entriesIn(join(directory, path)).length > 0) unsent.push(path);
+    }
+  return unsent;
+}

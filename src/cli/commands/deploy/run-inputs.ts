@@ -1,0 +1,44 @@
+import { relative, resolve, sep } from 'node:path';
+import { includedProblem, type RunInputs, runInputsProblem } from '../../../model/run-inputs.ts';
+import { textList, usage } from '../../compose/options.ts';
+import type { CliContext } from '../../context.ts';
+import type { Parsed } from '../../define-command.ts';
+
+/** Reads `--var`, `--pull` and `--no-cache`; undefined without any, so that an older daemon takes the call. */
+export function runInputsOf({ options }: Parsed, { env }: CliContext): RunInputs | undefined {
+  const pairs = textList(options['var']).map((pair) => {
+    const [name = '', ...rest] = pair.split('=');
+    const value = rest.length === 0 ? env[name] : rest.join('=');
+    if (value === undefined) throw usage('--var takes KEY=VALUE, or a KEY that your shell exports');
+    return [name, value] as const;
+  });
+  const inputs = {
+    ...(pairs.length > 0 && { variables: Object.fromEntries(pairs) }),
+    ...(options['pull'] === true && { pull: true }),
+    ...(options['cache'] === false && { noCache: true }),
+  };
+  const problem = runInputsProblem(inputs);
+  if (problem !== null) throw usage(problem);
+  return Object.keys(inputs).length === 0 ? undefined : inputs;
+}
+
+/** Makes the paths of `--include` relative to the directory that is sent. Errors: CLI_USAGE. */
+export function includedPaths(
+  typed: readonly string[],
+  { cwd }: CliContext,
+  directory: string,
+): string[] {
+  const paths = typed.map((one) => relative(directory, resolve(cwd, one)).replaceAll(sep, '/'));
+  const problem = includedProblem(paths);
+  if (problem !== null) throw usage(problem);
+  return paths;
+}
+
+/** What a dry run says about the inputs. */
+export function inputLines({ variables = {}, pull, noCache }: RunInputs = {}): string[] {
+  return [
+    ...Object.entries(variables).map(([name, value]) => `Would give this version ${name}=${value}`),
+    ...(pull === true ? ['Would pull newer images and base images, except for added databases'] : []),
+    ...(noCache === true ? ['Would build without the cache'] : []),
+  ];
+}

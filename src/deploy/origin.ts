@@ -1,0 +1,74 @@
+import type { Client } from '../api/client.ts';
+import { isDeployer } from './other-nodes.ts';
+
+/** What follows from the way in which a project has come. */
+export type Origin = {
+  /** Where its mounted files are read. Typed files are added to those of the running revision. */
+  readonly files: 'disk' | 'typed' | 'revision';
+  /** `node`: on the node that deploys. `remote`: on another machine. `snapshot`: it only has code, and doesn't last. */
+  readonly directory: 'node' | 'remote' | 'snapshot';
+  /** The files are a developer's own, so databases and env files stay behind. */
+  readonly withholdsData: boolean;
+  /** What a read-only mount without files means. `stop`: an error if the running version has files there. */
+  readonly emptyMount: 'allow' | 'warn' | 'stop';
+  /** How a missing path gets to the server. */
+  readonly toSend: (path: string) => string;
+};
+
+/** The entry points state these. For `flotilla compose`, the connection tells the origin. */
+export type StatedOrigin = 'upload' | 'push' | 'editor' | 'revision';
+
+const toAdd = (): string => 'add it to the project, or remove the mount';
+const toCommit = (): string =>
+  'commit it; if it must not be committed, see "Files that must not be committed" in docs/override.md';
+const toInclude = (path: string): string =>
+  `commit it; or, if Git ignores it: flotilla deploy --include ${path}`;
+
+const origins: Readonly<Record<StatedOrigin | 'shell' | 'deployer' | 'remote', Origin>> = {
+  shell: { files: 'disk', directory: 'node', withholdsData: false, emptyMount: 'allow', toSend: toAdd },
+  deployer: { files: 'disk', directory: 'node', withholdsData: true, emptyMount: 'warn', toSend: toAdd },
+  remote: { files: 'disk', directory: 'remote', withholdsData: true, emptyMount: 'warn', toSend: toAdd },
+  upload: {
+    files: 'disk',
+    directory: 'snapshot',
+    withholdsData: false,
+    emptyMount: 'stop',
+    toSend: toInclude,
+  },
+  push: {
+    files: 'disk',
+    directory: 'snapshot',
+    withholdsData: false,
+    emptyMount: 'stop',
+    toSend: toCommit,
+  },
+  editor: {
+    files: 'typed',
+    directory: 'snapshot',
+    withholdsData: false,
+    emptyMount: 'warn',
+    toSend: toAdd,
+  },
+  revision: {
+    files: 'revision',
+    directory: 'snapshot',
+    withholdsData: false,
+    emptyMount: 'allow',
+    toSend: toAdd,
+  },
+};
+
+/** `hasPaths`: the project mounts paths. Otherwise, the caller's role makes no difference, and is not asked for. */
+export async function originOf(
+  { stated, hasPaths }: { readonly stated?: StatedOrigin | undefined; readonly hasPaths: boolean },
+  client: Client<unknown>,
+): Promise<Origin> {
+  if (stated !== undefined) return origins[stated];
+  if (client.remoteHost !== undefined) return origins.remote;
+  return hasPaths && (await isDeployer(client)) ? origins.deployer : origins.shell;
+}
+
+/** Whether containers on the caller's node can mount the files where they are. */
+export function isShell(origin: Origin): boolean {
+  return origin === origins.shell;
+}

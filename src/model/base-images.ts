@@ -1,0 +1,34 @@
+import { mapOf, number, object, optional, text } from '../base/shape.ts';
+import { type Collection, collection } from './record.ts';
+
+/** `pin`: `REPOSITORY@DIGEST`. Without it, builds take the node's image. `askedMs`: when the registry was last asked. */
+export type BasePin = { readonly pin?: string | undefined; readonly askedMs: number };
+
+/** By tag: the images that the builds of one application start from. */
+export type BaseImages = Readonly<Record<string, BasePin>>;
+
+/** By application. */
+export const baseImageRecords: Collection<BaseImages> = collection(
+  'base-images',
+  mapOf(object({ pin: optional(text), askedMs: number })),
+);
+
+/** In a `build` section: its bases get their fixes, if their tags name a Debian release. */
+export const renewBasesKey = 'x-renew-bases';
+
+const renewalMs = 24 * 60 * 60_000;
+
+export function namesDebianRelease(tag: string): boolean {
+  return /:[^/]*\b(?:bullseye|bookworm|trixie)\b[^/]*$/.test(tag);
+}
+
+export function isRenewalDue(known: BasePin | undefined, nowMs: number): boolean {
+  return known === undefined || Math.abs(nowMs - known.askedMs) >= renewalMs;
+}
+
+/** After a failed run, the former images stay for another day, so that a bad base doesn't hold up a correction. */
+export function basesAfterFailure(former: BaseImages, tried: BaseImages): BaseImages {
+  return Object.fromEntries(
+    Object.entries(former).map(([tag, one]) => [tag, { ...one, askedMs: (tried[tag] ?? one).askedMs }]),
+  );
+}
