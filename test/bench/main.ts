@@ -3,7 +3,7 @@
 import { benchFiles, loadBenches } from './bench-files.ts';
 import { type BenchLine } from './harness.ts';
 
-/** What users wait for. These have to fit into 20 minutes. */
+/** What users wait for. These have to fit into 25 minutes. */
 const byDefault = [
   'backup/',
   'build-changed',
@@ -13,6 +13,7 @@ const byDefault = [
   'compose/',
   'down10',
   'deploy',
+  'frequent-backups',
   'image-copy',
   'loaded-code',
   'mounted-files',
