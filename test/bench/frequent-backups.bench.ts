@@ -42,11 +42,12 @@ const fileWith = (migration: string) => ({
   },
   volumes: { data: { 'x-backup': 'postgres' } },
 });
-/** A transaction fails after a second behind a lock, and a download after five seconds. */
-const requests = {
-  client: 'PGOPTIONS="-c lock_timeout=1s" pgbench -n -c 4 -R 100 -T 10',
-  visitor: 'timeout 5 wget -O /dev/null http://web/latest',
-};
+/** A read fails after a second behind a lock, and a download after five seconds. Writes also wait for each other. */
+const requests = [
+  ['client', 'pgbench -n -c 4 -R 100 -T 10'],
+  ['client', 'PGOPTIONS="-c lock_timeout=1s" pgbench -n -S -R 20 -T 10'],
+  ['visitor', 'timeout 5 wget -q -O /dev/null http://web/page'],
+];
 const untilDump = `until psql -Atc "select query from pg_stat_activity" | grep -q "^COPY"; do sleep 0.1; done`;
 
 async function openShop(server: Awaited<ReturnType<typeof startOurs>>) {
@@ -65,13 +66,14 @@ async function openShop(server: Awaited<ReturnType<typeof startOurs>>) {
   for (const one of ['web', 'uploads']) mkdirSync(join(dir, one), { recursive: true });
   writeFileSync(join(dir, 'web/Dockerfile'), 'FROM busybox\nCOPY code /code\n');
   writeFileSync(join(dir, 'web/code'), randomBytes(100_000_000));
+  writeFileSync(join(dir, 'uploads/page'), 'A page');
   upload(uploadCount);
   await deploy('select 1');
   await shell('client', 'pgbench -i -q -I dtGvp -s 13 && psql -c checkpoint');
-  for (const [service, request] of Object.entries(requests))
+  for (const [service, request] of requests)
     await shell(
       service,
-      `exec >/dev/null 2>&1; while sleep 0.1; do ${request}; echo $? >>/tmp/codes; done &`,
+      `exec >/dev/null 2>&1; while sleep 0.1; do said=$(${request} 2>&1 >/dev/null); echo $? $(date +%T) $said >>/tmp/codes; done &`,
     );
   return { flotilla, shell, upload, deploy };
 }
@@ -113,8 +115,11 @@ async function measure(
   ]);
   note(`during a migration: ${stdout.trim()}`);
   await sleep(10_000);
-  const printed = await Promise.all(Object.keys(requests).map((one) => shell(one, 'cat /tmp/codes')));
-  const failed = printed.flatMap((one) => one.stdout.trim().split('\n')).filter((code) => code !== '0');
+  const printed = await Promise.all(['client', 'visitor'].map((one) => shell(one, 'cat /tmp/codes')));
+  const failed = printed
+    .flatMap((one) => one.stdout.trim().split('\n'))
+    .filter((result) => !result.startsWith('0 '));
+  for (const result of failed) note(`a request has ended with ${result}`);
   // Each hourly thinning counts as one more run, because it starts restic as often.
   const share = (100 * (full * (288 + 24) + daily)) / 86_400;
   return [
