@@ -117,12 +117,13 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
       origin.directory === 'snapshot' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
         : origin.toSend(shellWord(relative(projectDirOf(loaded.deployment), path)));
+    const orEmpty = isNameOfFile(path) ? '' : `, or commit an empty ${shown}/.gitkeep`;
     if (origin.emptyMount === 'stop' && missing.includes(path) && (await runsWithFiles(path, reporter)))
       remarks.push({
         path,
         severity: 'error',
         message: `the project lacks ${shown}, so the mount would lose the files that it has now`,
-        hint: `${hint}; if they should go, remove the mount, or commit an empty ${shown}/.gitkeep`,
+        hint: `${hint}; if they should go, remove the mount${orEmpty}`,
       });
     else remarks.push({ path, severity: 'warning', message, hint });
   }

@@ -116,9 +116,11 @@ test("a link does not lead to the server's files", async () => {
   rmSync(join(pipeline, 'db.conf'));
   symlinkSync(outside, join(pipeline, 'db.conf'));
   writeFileSync(join(pipeline, 'version'), 'two');
-  expect((await world.ok(['deploy'], asPipeline())).stderr).toContain('lead out of the project');
-  expect(await ok('compose -p shop exec -T db find /db.conf -type f')).toBe('');
+  const refused = await world.run(['deploy'], asPipeline());
   execFileSync('git', ['checkout', '-q', '.'], { cwd: pipeline });
+  expect(refused.code).toBe(1);
+  expect(refused.stderr).toContain('lead out of the project');
+  expect(await ok('compose -p shop exec -T db cat /db.conf')).toContain('small');
 }, 180_000);
 
 test.for([

@@ -82,16 +82,18 @@ export function unkeptFiles(view: View, revision: RevisionObject): UnkeptFiles {
   };
 }
 
-/** Lists the files that the newest revision has in these paths, and that an earlier one is known to have lacked. */
+/** Lists the files that later revisions have in these paths, and that an earlier one is known to have lacked. */
 function addedFiles(view: View, revision: RevisionObject, paths: readonly string[]): string[] {
-  const [newest = revision] = revisionsOfProject(view, revision.projectName);
+  const later = revisionsOfProject(view, revision.projectName).filter(
+    (one) => one.number > revision.number && one.kept?.isConfined !== true,
+  );
   const filesIn = (one: RevisionObject): string[] =>
     Object.keys(sourceOfRevision(view, one)?.inPlace ?? {});
   const former = filesIn(revision);
-  if (newest.kept?.isConfined === true || former.length >= inPlaceFilesMax) return [];
+  if (former.length >= inPlaceFilesMax) return [];
   // A large directory is not listed.
   const listed = paths.filter((path) => former.some((file) => isWithin(path, file)));
-  return filesIn(newest).filter(
+  return [...new Set(later.flatMap(filesIn))].filter(
     (file) => !former.includes(file) && listed.some((path) => isWithin(path, file)),
   );
 }
