@@ -15,7 +15,7 @@ services:
       start_period: 10s
       start_interval: 200ms
   cache:
-    image: redis:7
+    image: redis:8
     volumes: [data:/data]
 
 volumes:

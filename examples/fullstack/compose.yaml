@@ -25,7 +25,7 @@ x-app: &app
 
 services:
   web:
-    image: nginx:1.22
+    image: nginx:stable
     ports:
       - "${WEB_PORT:-8080}:80"
     configs:
@@ -126,7 +126,7 @@ services:
     restart: unless-stopped
 
   cache:
-    image: redis:7
+    image: redis:8
     command: [redis-server, --appendonly, "yes", --save, ""]
     volumes:
       - cache-data:/data

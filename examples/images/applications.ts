@@ -5,7 +5,17 @@ import { machine } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ImageSettings } from './push.ts';
-import { byRoot, debian, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
+import {
+  byRoot,
+  debian,
+  inSuite,
+  maintenance,
+  path,
+  postgresOf,
+  type Recipe,
+  under,
+  versionTags,
+} from './recipes.ts';
 import { addAccounts, addScript } from './tree.ts';
 
 const run = promisify(execFile);
@@ -28,23 +38,12 @@ type Application = Pick<ImageSettings, 'cmd' | 'exposed' | 'stopSignal'> & {
 const applications: readonly Application[] = [
   {
     name: 'mariadb',
-    packages: ['mariadb-server-core', 'mariadb-client-core'],
+    packages: ['mariadb-server-core', 'mariadb-client'],
     dataDir: '/var/lib/mysql',
     user: 'mysql',
     cmd: ['mariadbd'],
     exposed: ['3306/tcp'],
-    setup: `install -d -o mysql /run/mysqld
-if [ ! -d mysql ]; then
-  cat >/tmp/first.sql <<SQL
-FLUSH PRIVILEGES;
-CREATE DATABASE $MARIADB_DATABASE;
-GRANT ALL ON $MARIADB_DATABASE.* TO '$MARIADB_USER'@'%' IDENTIFIED BY '$MARIADB_PASSWORD';
-SQL
-  gosu mysql mariadb-install-db --datadir="$PWD" --skip-test-db --skip-name-resolve
-  gosu mysql mariadbd --bootstrap </tmp/first.sql
-fi`,
-    finish: (root) =>
-      writeFile(join(root, 'etc/my.cnf'), '[mariadbd]\nskip-name-resolve\ninnodb-log-file-size=16M\n'),
+    finish: finishMariadb,
   },
   {
     name: 'wordpress',
@@ -144,6 +143,10 @@ const patroniRecipe: Recipe = {
 
 export const applicationRecipes: readonly Recipe[] = [
   ...applications.map(recipeOf),
+  ...applications.flatMap((one) =>
+    one.name === 'mariadb' ? inSuite(recipeOf(one), 'trixie', '11.8') : [],
+  ),
+  postgresOf('forky', 18),
   pythonRecipe,
   patroniRecipe,
 ];
@@ -178,6 +181,26 @@ function recipeOf(application: Application): Recipe {
     version: { package: packages[0] },
     tags: (version) => ['latest', ...versionTags(version, [''])],
   };
+}
+
+async function finishMariadb(root: string): Promise<void> {
+  await addScript(root, 'mariadb-entrypoint.sh', 'usr/local/bin/docker-entrypoint.sh');
+  await writeFile(join(root, 'etc/my.cnf'), '[mariadbd]\nskip-name-resolve\ninnodb-log-file-size=16M\n');
+  const needed = [
+    'mariadb',
+    'mariadb-dump',
+    'mariadb-admin',
+    'mariadb-check',
+    'mariadb-upgrade',
+    'my_print_defaults',
+  ];
+  await run('find', [
+    join(root, 'usr/bin'),
+    '-size',
+    '+2M',
+    ...needed.flatMap((one) => ['!', '-name', one]),
+    '-delete',
+  ]);
 }
 
 /** Like `wordpress:fpm`, but it never calls other hosts. */

@@ -16,7 +16,7 @@ import { layerOf } from './layer.ts';
 import type { Layer } from './layer.ts';
 import { certificates } from './npm.ts';
 import { pushImage } from './push.ts';
-import { recipes as baseRecipes } from './recipes.ts';
+import { recipes as baseRecipes, templateTags } from './recipes.ts';
 import type { Recipe } from './recipes.ts';
 
 const here = import.meta.dirname;
@@ -55,7 +55,7 @@ async function main(args: readonly string[]): Promise<void> {
     ];
     const digest = await pushImage(
       registry,
-      `library/${recipe.name}`,
+      `library/${recipe.repository ?? recipe.name}`,
       tags,
       image.layers,
       recipe.settings(image.version),
@@ -202,7 +202,7 @@ function upstreamVersion(closure: readonly DebianPackage[], name: string): strin
 
 /** Tags by which the examples call these images: they get them too, so that every example finds its image. */
 async function tagsInExamples(): Promise<Map<string, string[]>> {
-  const tags = new Map<string, string[]>();
+  const tags = new Map(Object.entries(templateTags));
   const examples = join(here, '..');
   for (const name of await readdir(examples, { recursive: true })) {
     if (
@@ -237,15 +237,16 @@ async function stampOf(recipe: Recipe, used: readonly string[]): Promise<string>
 }
 
 function stampFile(recipe: Recipe): string {
-  return join(cacheDir, `${recipe.name}.stamp`);
+  return join(cacheDir, `${recipe.name}.${recipe.suite ?? 'host'}.stamp`);
 }
 
 async function isDone(recipe: Recipe, stamp: string, registry: string): Promise<boolean> {
   if (!existsSync(stampFile(recipe)) || (await readFile(stampFile(recipe), 'utf8')) !== stamp)
     return false;
+  const manifest = `${recipe.repository ?? recipe.name}/manifests/${recipe.tags('', null)[0]}`;
   return (
     (
-      await fetch(`${registry}/v2/library/${recipe.name}/manifests/latest`, {
+      await fetch(`${registry}/v2/library/${manifest}`, {
         method: 'HEAD',
         headers: { accept: 'application/vnd.oci.image.manifest.v1+json' },
       })

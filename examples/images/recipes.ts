@@ -24,6 +24,8 @@ const run = promisify(execFile);
  */
 export type Recipe = {
   readonly name: string;
+  /** The name of the image, if that has a recipe for each of several versions. */
+  readonly repository?: string;
   /** The image whose layers lie below; null for none. */
   readonly base: string | null;
   /** The Debian release of its packages, if that is not this machine's. It then has no base. */
@@ -80,6 +82,7 @@ export const maintenance = [
   'libperl5.38',
   'libperl5.38t64',
   'libperl5.40',
+  'libperl5.42',
   'gcc-12-base',
   'gcc-14-base',
   'libpam-modules',
@@ -95,7 +98,55 @@ export const maintenance = [
   'libtirpc-common',
 ];
 
-export const recipes: readonly Recipe[] = [busybox(), debian(), node(), nginx(), postgres(), redis()];
+export const recipes: readonly Recipe[] = [
+  busybox(),
+  debian(),
+  node(),
+  nginx(),
+  postgres(),
+  postgresOf('trixie', 17),
+  redis(),
+];
+
+/** The tags in the files that Flotilla generates. The stand-ins get them, whatever their real version is. */
+export const templateTags: Readonly<Record<string, readonly string[]>> = {
+  node: ['24-trixie', '24-trixie-slim'],
+  python: ['3.13-trixie', '3.13-slim-trixie', '3.13-bookworm', '3.13-slim-bookworm'],
+  nginx: ['stable-trixie', 'stable-bookworm'],
+  mariadb: ['11.4'],
+  redis: ['8'],
+};
+
+/** Builds a recipe from the packages of another Debian release, as one more version of its image. */
+export function inSuite(recipe: Recipe, suite: string, version: string): Recipe {
+  return {
+    ...recipe,
+    name: `${recipe.name}-${version}`,
+    repository: recipe.name,
+    base: null,
+    suite,
+    packages: [...debian().packages, ...recipe.packages],
+    dropped: [...recipe.dropped, 'systemd', 'libsystemd-shared'],
+    finish: async (root, cacheDir) => {
+      await debian().finish(root, cacheDir);
+      await recipe.finish(root, cacheDir);
+    },
+    modes: { ...debian().modes, ...recipe.modes },
+    tags: () => [version, `${version}-trixie`],
+  };
+}
+
+/** Like the official images, these have openssl, and keep their files in a directory for the version from 18 on. */
+export function postgresOf(suite: string, major: number): Recipe {
+  const recipe =
+    major < 18 ? postgres() : postgres('/var/lib/postgresql', `/var/lib/postgresql/${major}/docker`);
+  const dropped = recipe.dropped.filter((one) => one !== 'openssl');
+  return inSuite(
+    { ...recipe, packages: [`postgresql-${major}`, 'tzdata'], dropped },
+    suite,
+    String(major),
+  );
+}
 
 function busybox(): Recipe {
   return {
@@ -296,7 +347,7 @@ function nginx(): Recipe {
   };
 }
 
-function postgres(): Recipe {
+function postgres(volume: string = '/var/lib/postgresql/data', dataDir: string = volume): Recipe {
   const owner = { uid: 999, gid: 999 };
   return {
     name: 'postgres',
@@ -325,7 +376,7 @@ function postgres(): Recipe {
       await rm(join(root, 'usr/lib/postgresql', major, 'lib/bitcode'), { recursive: true, force: true });
       for (const name of ['llvmjit.so', 'llvmjit_types.bc'])
         await rm(join(root, 'usr/lib/postgresql', major, 'lib', name), { force: true });
-      for (const dir of ['docker-entrypoint-initdb.d', 'var/lib/postgresql/data', 'run/postgresql'])
+      for (const dir of ['docker-entrypoint-initdb.d', volume, 'run/postgresql'])
         await mkdir(join(root, dir), { recursive: true });
       await mkdir(join(root, 'usr/local/bin'), { recursive: true });
       for (const name of await readdir(join(root, 'usr/lib/postgresql', major, 'bin')))
@@ -345,19 +396,19 @@ function postgres(): Recipe {
       ]);
     },
     ownerOf: (name) => (/^(var\/lib\/postgresql|run\/postgresql)(\/|$)/.test(name) ? owner : byRoot()),
-    modes: { 'var/lib/postgresql/data': 0o1777, 'run/postgresql': 0o3777 },
+    modes: { [volume.slice(1)]: 0o1777, 'run/postgresql': 0o3777 },
     settings: (version) => ({
       env: [
         `${path}:/usr/lib/postgresql/${majorOf(version)}/bin`,
         'LANG=C.UTF-8',
         `PG_MAJOR=${majorOf(version)}`,
         `PG_VERSION=${version}`,
-        'PGDATA=/var/lib/postgresql/data',
+        `PGDATA=${dataDir}`,
       ],
       entrypoint: ['docker-entrypoint.sh'],
       cmd: ['postgres'],
       exposed: ['5432/tcp'],
-      volumes: ['/var/lib/postgresql/data'],
+      volumes: [volume],
       stopSignal: 'SIGINT',
     }),
     version: { package: 'libpq5' },

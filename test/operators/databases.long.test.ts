@@ -22,7 +22,7 @@ const db = {
 async function shop(services: object, more: object = { volumes: { data: {} } }) {
   const parts = await scene();
   for (const name of ['web', 'db']) parts.release(1, name);
-  for (const [name, tag] of Object.entries({ postgres: '17', mariadb: '11.4', redis: '8' }))
+  for (const [name, tag] of Object.entries({ postgres: '17-trixie', mariadb: '11.4', redis: '8' }))
     publish(parts.cluster.registry, { name, tag, version: 1, behaviour: 'serves', volumes: [] });
   parts.write(services, more);
   const { queries } = parts.cluster.leader.daemon.parts;

@@ -41,8 +41,6 @@ from_laptop() {
   check 'setup installs Flotilla' on_laptop flotilla setup root@192.0.2.10
   check 'systemd runs the daemon, also after a reboot' sh -c 'systemctl is-active flotilla && systemctl is-enabled flotilla'
   check 'setup can be repeated' on_laptop flotilla setup root@192.0.2.10
-  check "the registry's PostgreSQL stands in for version 17" \
-    on_laptop ssh root@192.0.2.10 'flotilla pull -q postgres:15 && flotilla tag postgres:15 postgres:17'
   check 'deploy starts the site and its database' on_laptop flotilla deploy --with postgres
   check 'the database answers' on_laptop flotilla exec db pg_isready
   check 'the site gets a domain' on_laptop flotilla domain add shop.localhost

@@ -63,7 +63,17 @@ run_first_scripts() {
   done
 }
 
+# From version 18 on, the image doesn't begin beside the files or the mount of an older version.
+refuse_older_files() {
+  [ "$PGDATA" = "/var/lib/postgresql/$PG_MAJOR/docker" ] || return 0
+  if [ -n "$(find /var/lib/postgresql -maxdepth 3 -name PG_VERSION)" ] || mountpoint -q /var/lib/postgresql/data; then
+    echo >&2 "error: /var/lib/postgresql has the files or the mount of a version before $PG_MAJOR"
+    exit 1
+  fi
+}
+
 first_start() {
+  refuse_older_files
   check_settings
   make_cluster
   # Until the data is there, only the socket inside the container answers.

@@ -7,6 +7,6 @@ COPY . .
 RUN npm run build
 
 # The image holds the finished page, not the tools that made it.
-FROM nginx:1.22
+FROM nginx:stable
 COPY nginx.conf /etc/nginx/conf.d/default.conf
 COPY --from=build /app/dist /usr/share/nginx/html

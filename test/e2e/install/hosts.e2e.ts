@@ -56,11 +56,11 @@ test('the images that the demo loads serve a later daemon that has no registry',
   const images = await laptop.ok(['images', '--format', '{{.Repository}}:{{.Tag}}']);
   expect(images.trim().split('\n').sort()).toEqual([
     'busybox:latest',
-    'nginx:1.22',
     'nginx:latest',
+    'nginx:stable',
     'node:24-slim',
     'postgres:15',
-    'redis:7',
+    'redis:8',
   ]);
   await laptop.ok(['compose', 'up', '-d', '--wait'], { cwd: join(checkout, 'examples', 'counter') });
 }, 300_000);

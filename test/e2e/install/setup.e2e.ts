@@ -9,7 +9,6 @@ import { condaPrefix, hasMicromamba, noMicromamba } from '../programs.ts';
 import { checkout, giveOwnSystem, makePackage, ok, serveSsh, sh, trustSsh } from './packages.ts';
 import { deployment } from '../../cluster/world.ts';
 import { socketPathOf } from '../../../src/base/daemon-dirs.ts';
-import { addTags } from '../../lab/first-hour/base-images.ts';
 
 // node1 and node2 are empty servers, and node3 is a laptop with the client package. The tests build on each other.
 vi.setConfig({ testTimeout: 400_000 });
@@ -52,7 +51,6 @@ beforeAll(async () => {
     writeFileSync(join(dir, name), text);
   }
   // The mirror only has Debian's version.
-  await addTags(process.env['FLOTILLA_TEST_MIRROR'], { name: 'postgres', tags: ['17'] });
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [server, , laptop] = lab.machines;
   for (const machine of lab.machines) giveOwnSystem(machine);

@@ -11,7 +11,6 @@ import { s3Command, s3Login, s3Port } from '../../lab/s3-server.ts';
 import { startGitea } from '../gitea.ts';
 import { needDebian } from '../programs.ts';
 import { checkout, giveOwnSystem, ok, serveSsh, trustSsh } from '../install/packages.ts';
-import { addTags } from '../../lab/first-hour/base-images.ts';
 
 export type Outside = Awaited<ReturnType<typeof startOutside>>;
 
@@ -25,7 +24,6 @@ export async function startOutside(lab: Lab) {
   await needDebian('git=git', 'ssh=openssh-client', 'curl=curl', 'pebble=pebble');
   await needDebian('restic=restic', 'rsync=rsync', 'openssl=openssl');
   // The mirror only has Debian's version.
-  await addTags(process.env['FLOTILLA_TEST_MIRROR'], { name: 'postgres', tags: ['17'] });
   const server = lab.machines[0];
   const laptop = lab.machines.at(-1);
   await startS3(laptop);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { buildMariadb, buildNextMariadb } from './database-images.ts';
+import { needImages } from './database-images.ts';
 import { application, databaseFiles, giveRepository, timeoutMs } from './recipe-rig.ts';
 import { makeWorld, type World } from './world.ts';
 
@@ -41,7 +41,7 @@ async function expectRows(app, ...logins: string[]) {
 beforeAll(async () => {
   world = await makeWorld();
   await giveRepository(world);
-  await buildMariadb(world);
+  await needImages('mariadb');
   const shop = application(world, 'shop');
   await shop.up(files('shop', fromFile));
   await shop.mariadb(
@@ -88,7 +88,7 @@ test('staging keeps its users and their passwords, and can be backed up', async 
 });
 
 test('the next major version loads the dump, and gets its own system tables', async () => {
-  await buildNextMariadb(world);
+  await needImages('mariadb-11.8');
   const next = application(world, 'next');
   await next.up(files('next', fromFile, { image: 'mariadb:11.8' }));
   const columns = 'select count(*) from information_schema.columns where table_schema = "mysql"';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { s3Command, s3Login, s3Port } from '../../lab/s3-server.ts';
 import { needDebian } from '../programs.ts';
-import { buildMariadb, buildSqlite } from './database-images.ts';
+import { buildSqlite, needImages } from './database-images.ts';
 import { databases, recipeOf, rehearsalLine } from './recipes.ts';
 import { eventually, makeWorld, type World } from './world.ts';
 
@@ -61,7 +61,7 @@ afterAll(async () => {
 });
 
 test('recipes: the databases are saved', async () => {
-  if (isLab) for (const build of [buildMariadb, buildSqlite]) await build(first);
+  if (isLab) await Promise.all([needImages('mariadb'), buildSqlite(first)]);
   for (const name of names) {
     await up(name, recipeOf(databases[name].title));
     await sh(first, name, databases[name].fill);

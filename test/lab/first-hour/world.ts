@@ -30,7 +30,6 @@ export async function openWorld(lab: Lab, mirror: string) {
     `PIP_TRUSTED_HOST=${lab.outsideAddress}`,
   ];
   await addTags(mirror, { name: 'python', tags: ['3.13-trixie', '3.13-slim-trixie'], env: pip });
-  await addTags(mirror, { name: 'postgres', tags: ['17'] });
   await addTags(mirror, { name: 'redis', tags: ['8'] });
   const pebble = await startPebble(lab, internet);
   const s3Dir = join(internet.dir, 's3');

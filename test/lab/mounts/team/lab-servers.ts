@@ -113,10 +113,15 @@ export class LabServers implements Servers {
   }
 }
 
-/** The test registry has one PostgreSQL. Each version of a story is that one, with the version's place for its files. */
+/** Each version of a story is PostgreSQL 15, with the version's place for its files. */
 async function buildPostgres(machine: Machine): Promise<void> {
   for (const [major, { data }] of Object.entries(postgresPaths)) {
-    const tags = [usualNames, otherNames].flatMap(({ image }) => ['-t', `${image}:${major}`]);
+    const tags = [usualNames, otherNames].flatMap(({ image }) => [
+      '-t',
+      `${image}:${major}`,
+      '-t',
+      `${image}:${major}-trixie`,
+    ]);
     const input = `FROM postgres:15\nENV PGDATA=${data} POSTGRES_INITDB_ARGS=--no-sync\n`;
     await machine.ok(['build', ...tags, '-'], { input, timeoutMs });
   }

@@ -17,13 +17,14 @@ export function resetRegistry(): void {
   publish('busybox', 'latest', { cmd: ['sh'] });
   for (const { image } of [usualNames, otherNames])
     for (const [major, { mount, data }] of Object.entries(postgresPaths))
-      publish(image, major, {
-        entrypoint: ['docker-entrypoint.sh'],
-        cmd: ['postgres'],
-        env: [`PG_MAJOR=${major}`, `PGDATA=${data}`],
-        exposedPorts: ['5432/tcp'],
-        volumes: [mount],
-      });
+      for (const tag of [major, `${major}-trixie`])
+        publish(image, tag, {
+          entrypoint: ['docker-entrypoint.sh'],
+          cmd: ['postgres'],
+          env: [`PG_MAJOR=${major}`, `PGDATA=${data}`],
+          exposedPorts: ['5432/tcp'],
+          volumes: [mount],
+        });
 }
 
 /** What deployments get instead of src/deploy/build/run-build.ts. It knows `FROM` and `ENV`. */
