@@ -29,6 +29,13 @@ export function stackNamesOf(
     : [name, `tasks.${name}`];
 }
 
+/** In Swarm, `tasks.ALIAS` also has the containers of a stack's service. In: a container's names on one network. */
+export function aliasTaskNames(spec: Service | null | undefined, names: readonly string[]): string[] {
+  if (spec == null || !isOfStack(spec)) return [];
+  const aliases = Object.values(spec.networks ?? {}).flatMap((one) => one?.aliases ?? []);
+  return names.filter((one) => aliases.includes(one)).map((one) => `tasks.${one}`);
+}
+
 /** The addresses and names of a container on one network. */
 export function lowerNames(
   task: Pick<TaskObject, 'id' | 'serviceName' | 'containerName' | 'containerId'>,

@@ -10,7 +10,7 @@ import {
   orderedAttachments,
   useOf,
 } from './gateway-network.ts';
-import { lowerNames, type NameContext, stackNamesOf } from './names.ts';
+import { aliasTaskNames, lowerNames, type NameContext, stackNamesOf } from './names.ts';
 import { entrancesOf, lostIpsOf, lowerRemote, lowerExtraSubnets, type ExtraSubnet } from './overlay.ts';
 import { localHolder, type PortHolder, remoteHolder } from './ports.ts';
 import { isAwaited, type LocalTask, membersOf } from './rotation.ts';
@@ -91,7 +91,14 @@ function lowerEndpoint(assigned: AssignedTask, context: NameContext): Endpoint {
       isDefaultRoute: attachment === gateway && !isOutranked(attachment),
       ...lowerNames(
         assigned.task,
-        { ...attachment, aliases: [...attachment.aliases, ...stackNames] },
+        {
+          ...attachment,
+          aliases: [
+            ...attachment.aliases,
+            ...stackNames,
+            ...aliasTaskNames(assigned.spec, attachment.aliases),
+          ],
+        },
         context,
       ),
     })),

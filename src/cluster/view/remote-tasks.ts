@@ -14,7 +14,7 @@ import { subnetsReachedBy } from '../decide/allocate.ts';
 import { isLost } from '../decide/facts.ts';
 import { versionOf } from '../decide/versions.ts';
 import { gatewayNetwork } from '../lower/gateway-network.ts';
-import { stackNamesOf } from '../lower/names.ts';
+import { aliasTaskNames, stackNamesOf } from '../lower/names.ts';
 import { isEncrypted } from '../lower/network-options.ts';
 import { ownBlockPrefix } from '../lower/overlay.ts';
 import { isSuccessor } from '../lower/rotation.ts';
@@ -45,7 +45,8 @@ export function clusterNodeOf(node: NodeObject): ClusterNode | null {
 export function describeTask(view: View, task: TaskObject): RemoteTask | null {
   const { id, nodeId, serviceId, serviceName, containerId, containerName } = task;
   if (nodeId === null || !task.isAllocated) return null;
-  const stackNames = stackNamesOf(task, get(view, 'service', serviceId)?.spec);
+  const spec = get(view, 'service', serviceId)?.spec;
+  const stackNames = stackNamesOf(task, spec);
   // Every container has these names (lower/names.ts).
   const implied = [serviceName, containerName, containerId.slice(0, 12)];
   const attachments = task.attachments
@@ -54,7 +55,9 @@ export function describeTask(view: View, task: TaskObject): RemoteTask | null {
       networkId,
       ip,
       ip6,
-      aliases: aliases.filter((name) => !implied.includes(name)).concat(stackNames),
+      aliases: aliases
+        .filter((name) => !implied.includes(name))
+        .concat(stackNames, aliasTaskNames(spec, aliases)),
     }))
     .sort(byNetwork);
   const entrance = entranceOf(view, task);
