@@ -61,11 +61,13 @@ import { webActions } from './web.ts';
 import { permitActions } from './confine/permit-actions.ts';
 import { gitActions } from './git/actions.ts';
 import { loadImagesAction } from './images/load-images.ts';
+import { databaseActions } from './databases/actions.ts';
 
 /** An action for every operation of src/api. */
 export const allActions: Actions = {
   all: [
     ...appBackupActions,
+    ...databaseActions,
     ...recoveryActions,
     ...dockerImportActions,
     ...betweenNodeActions,

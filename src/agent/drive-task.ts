@@ -25,6 +25,7 @@ import { stepError } from './step-error.ts';
 import { begunStopOf, shortenStop, stopContainer } from './stop-container.ts';
 import { exitCodeOf, taskStatusOf } from './task-status.ts';
 import { UntouchedData } from './untouched-data.ts';
+import { FirstStart } from './first-start.ts';
 
 /**
  * Brings the container of one task to its desired state, one operation at a time. `setDesired` may be
@@ -45,6 +46,7 @@ export class TaskDriver {
   #isAdjusted = false;
   readonly #evidence: EvidenceReader;
   readonly #volumes: EmptyVolumes;
+  readonly #firstStart: FirstStart;
   readonly #data: UntouchedData;
   readonly #paths: AwaitedPaths;
   readonly #hooks: TaskHooks;
@@ -66,6 +68,7 @@ export class TaskDriver {
     this.#ended = new EndedRun(parts.clock, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
+    this.#firstStart = new FirstStart(parts.engine);
     this.#data = new UntouchedData(parts);
     this.#paths = new AwaitedPaths(parts);
     this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());
@@ -288,6 +291,7 @@ export class TaskDriver {
     this.#paths.require(this.#assigned, this.#memory());
     this.#begin('starting');
     await this.#parts.resources.connect(this.#assigned);
+    await this.#firstStart.beforeStart(this.#assigned);
     this.#data.noteFilled(this.#container());
     const wanted = this.#assigned.task.restartCount;
     // A restart by the policy keeps the count; a start by a command resets it.
@@ -476,7 +480,11 @@ export class TaskDriver {
     if (this.#data.isLooking || this.#closing.signal.aborted) return;
     const { task } = this.#assigned;
     const status = this.#evidence.addTo(this.#assigned, this.#volumes.addTo(this.#id(), this.#status()));
-    if (status !== null) this.#parts.reporter.report(task.id, this.#data.addTo(status));
+    if (status !== null)
+      this.#parts.reporter.report(
+        task.id,
+        this.#firstStart.addTo(this.#assigned, this.#data.addTo(status)),
+      );
   }
 
   #status(): TaskStatus {

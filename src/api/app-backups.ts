@@ -248,6 +248,12 @@ const backupStep = named(
       repository: optional(repository),
       snapshot: optional(text),
     }),
+    /** Stages an empty directory for a volume. */
+    'fetch-empty': object({ kind: oneOf('fetch-empty'), ...staged }),
+    /** Keeps the output of a command for the step `load`. */
+    'fetch-dump': object({ kind: oneOf('fetch-dump'), ...staged, ...inContainer }),
+    /** Asks for the short output of a command in the container with the volume `name`. */
+    read: object({ kind: oneOf('read'), name: text, ...inContainer }),
     'fetch-kept': object({ kind: oneOf('fetch-kept'), ...staged, formerSuffix: suffix }),
     'measure-kept': object({ kind: oneOf('measure-kept'), ...staged }),
     'write-project': object({
@@ -286,6 +292,7 @@ export const backupStepResult = object({
   saved: optional(
     listOf(object({ place, snapshot: text, sizeBytes: number, origin: text, isFile: flag })),
   ),
+  output: optional(text),
   pauseMs: optional(number),
   gaps: optional(listOf(gap)),
   absentPaths: optional(listOf(text)),

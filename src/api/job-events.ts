@@ -12,5 +12,6 @@ export type JobEvent<Job extends SourceJob> = {
   readonly rollback: SourceEvent;
   readonly additions: OverrideChange;
   readonly restore: RestoredSettings;
+  readonly upgrade: string;
   readonly merge: Deployment;
 }[Job['kind']];

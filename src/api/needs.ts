@@ -1,6 +1,7 @@
 import {
   integer,
   listOf,
+  mapOf,
   named,
   none,
   nullable,
@@ -93,6 +94,26 @@ export const tryLoginOnNode = operation({
     object({ containerId: text, family: text, host: text, user: text, password: text, database: text }),
   ),
   response: message(oneOf('accepted', 'rejected', 'unclear')),
+});
+
+export type DatabaseImage = ValueOf<typeof databaseImage>;
+const databaseImage = object({ id: text, environment: mapOf(text), volumes: listOf(text) });
+
+export const pullDatabaseImageOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/databases/pull',
+  summary:
+    'Pull the newest image of a name without moving its tag, and describe it beside the present image',
+  body: message(object({ reference: text, platform: optional(text), presentId: text })),
+  response: message(object({ digest: text, present: databaseImage, next: databaseImage })),
+});
+
+export const readPostgresVersionsOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/databases/postgres-versions',
+  summary: 'Read the files PG_VERSION in a path or a volume of the node, by their directory below it',
+  body: message(object({ source: text })),
+  response: message(mapOf(text)),
 });
 
 export const findTagOnNode = operation({

@@ -21,6 +21,7 @@ import * as needs from './needs.ts';
 import * as nodes from './nodes.ts';
 import * as notifications from './notifications.ts';
 import type { Operation } from './operation.ts';
+import * as databases from './databases.ts';
 import * as overrides from './overrides.ts';
 import * as permits from './permits.ts';
 import * as ping from './ping.ts';
@@ -59,7 +60,7 @@ type Named = Readonly<Record<string, Operation>>;
  * that they call from their own files instead.
  */
 export const operations: Readonly<Record<string, Named>> = {
-  Applications: operationsIn(deploy, projectFiles, projects, revisions, overrides, sources),
+  Applications: operationsIn(deploy, projectFiles, projects, revisions, overrides, databases, sources),
   Services: operationsIn(services, serviceDetails),
   'Jobs and backups': operationsIn(schedules, appBackups, dockerImport),
   'Status and notifications': operationsIn(status, history, notifications),

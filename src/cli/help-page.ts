@@ -32,7 +32,7 @@ const everyday: readonly (readonly [call: string, about: string])[] = [
   ['app history|scale|stop|rm', 'List its revisions, or scale, stop or remove it'],
   ['env ls|set|rm|apply', 'Store variables (KEY=VALUE), then apply them'],
   ['domain ls|add|rm', 'Manage domains, with HTTPS'],
-  ['database add|rm', 'Manage postgres or mariadb (service db), or redis'],
+  ['database add|upgrade', 'Manage postgres or mariadb (service db), or redis'],
   ['backup storage add NAME', 'Choose where backups go: --repo URL --init'],
   ['backup create|restore', 'Back up or restore; nightly: backup schedule NAME'],
   ['git add URL', 'Deploy each push to a repository'],

@@ -9,6 +9,7 @@ import { addToOverrideFile, changeOverrideFile } from './revisions/change-overri
 import { withOverride } from './revisions/merge-override.ts';
 import { rollBack } from './revisions/roll-back.ts';
 import { restoredSettings } from './revisions/restored-settings.ts';
+import { upgradedOverride } from './revisions/override-edits.ts';
 
 type Parts = { readonly client: Client<unknown>; readonly logins: Logins; readonly signal: AbortSignal };
 
@@ -32,6 +33,8 @@ export async function* performJob(
       return yield await withOverride(job, client);
     case 'restore':
       return yield await restoredSettings(job);
+    case 'upgrade':
+      return yield upgradedOverride({ ...job, database: 'postgres' }, { ...job, text: job.override });
     default:
       return unreachable(job);
   }

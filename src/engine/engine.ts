@@ -458,6 +458,12 @@ export type Volumes = {
   readonly get: (name: string) => Promise<VolumeInfo | null>;
   /** Whether its directory on this node has no entries. */
   readonly isEmpty: (name: string) => Promise<boolean>;
+  /** Remembers that a database has begun to fill an empty volume, until it has been healthy. */
+  readonly firstStart: {
+    readonly begin: (name: string) => Promise<void>;
+    readonly isOpen: (name: string) => Promise<boolean>;
+    readonly end: (name: string) => Promise<void>;
+  };
   /** Whether nothing in a volume or a path of the host has changed since a time; false if that can't be proven. */
   readonly isUnchangedSince: (
     data: { readonly volumeName: string } | { readonly source: string },

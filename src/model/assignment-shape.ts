@@ -204,6 +204,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
       localPorts: optional(listOf(integer)),
     }),
   ),
+  isFirstStartOpen: optional(flag),
   areVolumesEmpty: optional(flag),
   isDataUntouched: optional(flag),
   leaseMs: optional(number),

@@ -47,6 +47,14 @@ export const features = {
       'An older node sends none. With an older leader, the node waits 90 seconds for a regular copy, ' +
       'and a copy without the last writes does not wait for the reboot.',
   },
+  databaseUpgrades: {
+    since: '0.7',
+    name: 'upgrading or resetting an added database',
+    page: 'databases.md',
+    needs: 'managers',
+    node: 'the node with the data',
+    until: 'It is refused.',
+  },
   movedReceipts: {
     since: '0.7',
     name: 'updating the files of a writable path that version 0.5 has moved',

@@ -13,7 +13,8 @@ export type SourceJob =
   | AdditionsJob
   | MergeJob
   | RollbackJob
-  | RestoreJob;
+  | RestoreJob
+  | UpgradeJob;
 
 /** How the process of a job reaches the daemon, and which files it sees. */
 export type JobAccess = {
@@ -69,6 +70,8 @@ export type OverrideJob = {
   readonly kind: 'override';
   readonly projectName: string;
   readonly edit: OverrideEdit;
+  /** The last override file that had the database which is added again. */
+  readonly formerOverride?: string | undefined;
 };
 
 /** Adds the volumes and databases that a run has asked for to the override file. */
@@ -110,6 +113,15 @@ export type RestoreJob = {
   /** The variables that get their present values. */
   readonly passwords: Readonly<Record<string, string>>;
   readonly override: string;
+};
+
+/** Returns the override file with another image for PostgreSQL, and with its volume at `target`. */
+export type UpgradeJob = {
+  readonly kind: 'upgrade';
+  readonly projectName: string;
+  readonly override: string;
+  readonly image: string;
+  readonly target: string;
 };
 
 export type RestoredSettings = {

@@ -78,6 +78,8 @@ export type TaskStatus = {
   readonly closedPort?: ClosedPort;
   /** It has exited with 0, and has anonymous volumes, which are all empty. */
   readonly areVolumesEmpty?: boolean;
+  /** It is an added database whose volume was empty, and has never been healthy. */
+  readonly isFirstStartOpen?: boolean;
   /** It is new, has exited without a change to its data, and stays down for at least `untouchedHoldMs`. */
   readonly isDataUntouched?: boolean;
   /** The `leaseMs` of its task that the node follows. */

@@ -392,6 +392,7 @@ export function fakeEngine(options: {
     get: async (name) => volumes.get(name) ?? null,
     // Containers are assumed to write to all their volumes.
     isEmpty: async () => false,
+    firstStart: { begin: async () => undefined, isOpen: async () => false, end: async () => undefined },
     isUnchangedSince: async () => false,
     rename: async ({ name, createdMs }, to) => {
       const found = volumes.get(name);

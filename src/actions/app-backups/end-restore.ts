@@ -14,6 +14,7 @@ import { noteRestored } from '../data-steps/pause.ts';
 import { changeRecord, recordOf } from './restore-record.ts';
 import { ask } from '../data-steps/backup-steps.ts';
 import { type DataGroup, keptAdvice } from '../../model/data/data-hold.ts';
+import { maintenances } from '../../model/ingress/maintenance.ts';
 
 export type Swap = Staged & {
   readonly inode: string;
@@ -36,7 +37,8 @@ export async function endRestore(given: Command, project: string): Promise<Contr
   // After this, only leftovers remain, which no service waits for.
   const leftovers = { phase: 'fetching' } as const;
   if (record.phase === 'done') {
-    if (record.isLeftStopped !== true && command.context.queries.services(project).length > 0)
+    if (record.upgrade !== undefined) started = await startFormer(command, project, record.former);
+    else if (record.isLeftStopped !== true && command.context.queries.services(project).length > 0)
       started = await control.start({ projectName: project, services: [], isRestore: true });
     await note({ ...leftovers, created: [] });
   } else {
@@ -52,6 +54,13 @@ export async function endRestore(given: Command, project: string): Promise<Contr
         ignoreRefusal,
       );
   }
+  if (record.upgrade?.hasClosedSite === true)
+    await records.edit((table) => {
+      if (table.get(maintenances, project) !== null) table.remove(maintenances, project);
+      changeRecord(table, { project, suffix: record.suffix }, () => ({
+        upgrade: { hasClosedSite: false },
+      }));
+    });
   for (const one of record.staged) await finish(command, { ...record, project }, one);
   await records.edit((table) => {
     if (table.get(restoreRecords, project)?.suffix === record.suffix)
@@ -106,16 +115,26 @@ async function undo(
   });
   if (replicas.length > 0)
     await control.scale({ projectName: project, replicas: Object.fromEntries(replicas) });
+  await startFormer(command, project, former);
+}
+
+/** Starts the services that were running before the restore, and stops the others. */
+async function startFormer(
+  { context: { queries, control } }: Command,
+  projectName: string,
+  former: RestoreRecord['former'],
+): Promise<ControlResponse | null> {
   const names = (isRunning: boolean): string[] =>
-    services.map((one) => one.name).filter((name) => former[name]?.isRunning === isRunning);
-  const isPartly = names(false).length > 0;
-  if (names(true).length > 0)
-    await control.start({
-      projectName: project,
-      services: isPartly ? names(true) : [],
-      isRestore: true,
-    });
-  if (isPartly) await control.stop({ ...all, services: names(false) });
+    queries
+      .services(projectName)
+      .filter(({ name, desired }) => desired !== 'removed' && former[name]?.isRunning === isRunning)
+      .map((one) => one.name);
+  const [running, stopped] = [names(true), names(false)];
+  const services = stopped.length > 0 ? running : [];
+  const started =
+    running.length === 0 ? null : await control.start({ projectName, services, isRestore: true });
+  if (stopped.length > 0) await control.stop({ projectName, services: stopped, stopGraceMs: null });
+  return started;
 }
 
 /** Exchanges the files of all places while no container with any of them runs, also none of another application. */

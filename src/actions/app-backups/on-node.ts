@@ -7,11 +7,13 @@ import { readOwners } from '../data-steps/former-owners.ts';
 import { writeProject } from '../data-steps/project-steps.ts';
 import { repositoryOn } from '../data-steps/repository.ts';
 import type { Serve } from '../node.ts';
-import { backupFailure, runCheck } from '../data-steps/container-command.ts';
+import { backupFailure, containerFor, runCheck, runQuery } from '../data-steps/container-command.ts';
 import { servingStep, warningsTo } from '../data-steps/steps.ts';
 import { survey } from './survey.ts';
 import { readBack } from './read-back.ts';
 import {
+  fetchDump,
+  fetchEmpty,
   fetchKeptPath,
   fetchPart,
   finishPart,
@@ -51,6 +53,16 @@ async function perform(
     }
     case 'inspect':
       return inspectPart(context, step, call);
+    case 'fetch-empty':
+      return fetchEmpty(context, step, call);
+    case 'fetch-dump':
+      return fetchDump(context, step, call);
+    case 'read': {
+      const { engine } = context;
+      return {
+        output: await runQuery({ ...call, ...step, engine, container: containerFor(engine, step) }),
+      };
+    }
     case 'fetch-kept':
       return fetchKeptPath(context, step);
     case 'measure-kept':

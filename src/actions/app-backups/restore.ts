@@ -59,6 +59,10 @@ export type RestoreSource = {
   readonly fetch: (restoring: Restoring, part: Part, target: Target) => Promise<string>;
   /** Gives the leader the images that no registry has. */
   readonly loadImages: (restoring: Restoring) => Promise<void>;
+  /** Runs before the application stops, when a failure is already undone. */
+  readonly beforeStop?: (restoring: Restoring) => Promise<void>;
+  /** Throws if the loaded data is wrong, which undoes the restore. */
+  readonly afterLoad?: (restoring: Restoring) => Promise<void>;
   /** Follows as soon as the application has the data, even if the command was cancelled. */
   readonly close?: (() => Promise<void>) | undefined;
 };
@@ -199,6 +203,7 @@ async function replace(restoring: Restoring): Promise<void> {
       ]),
     ),
   }));
+  await restoring.beforeStop?.(restoring);
   if (services.length > 0) await control.stop({ projectName: project, services: [], stopGraceMs: null });
   await restoring.holds.setHostnames(
     hostnamesToRestore(restoring).map((one) => ({ ...one, projectName: project })),
@@ -224,6 +229,7 @@ async function replace(restoring: Restoring): Promise<void> {
   // One replica loads a replicated dump, and the others copy it.
   for (const one of fetched)
     if (one === fetched.find(({ part }) => part === one.part)) await loadDump(restoring, one);
+  await restoring.afterLoad?.(restoring);
   signal.throwIfAborted();
   await (
     await context.schedules.standbys()
@@ -306,7 +312,11 @@ function hostnamesToRestore({ backup, holds, project, importId }: Restoring): Sl
   });
 }
 
-async function relay({ report, signal }: Command, events: ReturnType<typeof follow>): Promise<void> {
+/** Reports the events of a change until it has ended. */
+export async function relay(
+  { report, signal }: Command,
+  events: ReturnType<typeof follow>,
+): Promise<void> {
   for await (const event of events) if (event.kind !== 'done') report(event);
   signal.throwIfAborted();
 }

@@ -68,6 +68,16 @@ export function runDump<T>(
   });
 }
 
+/** Returns the end of a command's output. Errors: as `runDump`. */
+export function runQuery(wanted: ContainerCommand): Promise<string> {
+  return runDump(wanted, async (output) => {
+    let text = '';
+    for await (const chunk of output)
+      text = (text + Buffer.from(chunk).toString()).slice(-messagesLengthMax);
+    return text;
+  });
+}
+
 /** Errors: ENGINE_VOLUME_BACKUP with the end of its output, unless the command succeeds. */
 export function runCheck(wanted: ContainerCommand): Promise<void> {
   return inContainer({ ...wanted, command: strictly(wanted.command) }, {}, async (session) => {

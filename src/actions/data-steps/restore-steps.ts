@@ -11,12 +11,20 @@ import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
 import { dumpTag } from '../../model/data/snapshots.ts';
 import { resolveLinks } from '../../os/exchange.ts';
-import { ensureDir, fileFacts, listDir, pathExists, removeTree, renamePath } from '../../os/files.ts';
+import {
+  ensureDir,
+  fileFacts,
+  listDir,
+  openGrowing,
+  pathExists,
+  removeTree,
+  renamePath,
+} from '../../os/files.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { leastSpaceFor, restoreFiles } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor, runLoad, strictly } from './container-command.ts';
+import { backupFailure, containerFor, runDump, runLoad, strictly } from './container-command.ts';
 import { makeFormerDirs } from './former-owners.ts';
 import { repositoryOn } from './repository.ts';
 import { isSpared, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
@@ -69,6 +77,36 @@ async function fetchVolumeFiles(
     await renamePath(file, join(files, fileInVolume));
   }
   return files;
+}
+
+/** Like `fetchPart`, with an empty directory. */
+export async function fetchEmpty(
+  context: Context,
+  step: Staging,
+  { signal }: Call,
+): Promise<BackupStepResult> {
+  const create = (dir: string): Promise<string> => ensureDir(dir, 0o755).then(() => dir);
+  return { inode: await (await placeOf(context, step)).stage(create, signal) };
+}
+
+/** Writes the dump of a running container to where `loadPart` finds it, without filling the disk. */
+export async function fetchDump(
+  { engine }: Context,
+  step: Step<'fetch-dump'>,
+  call: Call,
+): Promise<BackupStepResult> {
+  const container = containerFor(engine, { ...step, name: step.place.name });
+  const fill = async (dir: string): Promise<void> => {
+    const reserveBytes = lastReserveOf(await usableBytes(dir));
+    const file = await openGrowing(join(dir, dumpTag));
+    await withinRoom({ dir, reserveBytes }, call.signal, (signal) =>
+      runDump({ ...call, signal, engine, container, command: step.command }, async (output) => {
+        for await (const chunk of output) await file.write(chunk);
+      }),
+    ).finally(file.close);
+  };
+  await (await engine.volumes.transfers()).receiveBy(dumpOf(step), fill, call.signal);
+  return {};
 }
 
 /** Like `fetchPart`, with the files that an earlier command has replaced in a path. */

@@ -55,7 +55,8 @@ export async function switchOff(
   return whenSwitched(context, project, signal);
 }
 
-async function whenSwitched(
+/** Waits until the proxies follow the stored record. */
+export async function whenSwitched(
   context: ManagerContext,
   project: string,
   signal: AbortSignal,

@@ -1,5 +1,10 @@
 import { join } from 'node:path';
-import { findDatabasesOnNode, measureDataOnNode, tryLoginOnNode } from '../../api/needs.ts';
+import {
+  findDatabasesOnNode,
+  measureDataOnNode,
+  readPostgresVersionsOnNode,
+  tryLoginOnNode,
+} from '../../api/needs.ts';
 import { timeout } from '../../base/clock.ts';
 import type { Engine } from '../../engine/engine.ts';
 import * as databaseRule from '../../model/data/database-files.ts';
@@ -8,6 +13,7 @@ import { findDatabases } from '../../os/paths/find-databases.ts';
 import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { measureTrees } from '../../os/tree-size.ts';
 import { type Action, action } from '../action.ts';
+import { readPlainFile } from '../../os/plain-file.ts';
 
 /** This limit is low, because the search blocks the daemon, and a database lies near the top of its mount. */
 const searchedEntriesMax = 2_000;
@@ -22,6 +28,16 @@ export const dataOnNodeActions: readonly Action[] = [
     return findDatabases(path, databaseRule, searchedEntriesMax).databases.map((name) =>
       join(source, name),
     );
+  }),
+  action(readPostgresVersionsOnNode, async ({ engine }, { body: { source } }) => {
+    const path = await hostPathOf(engine, source);
+    if (path === null) return {};
+    const versions = findDatabases(path, databaseRule, searchedEntriesMax).databases.flatMap((dir) => {
+      const found = readPlainFile(join(path, dir, 'PG_VERSION'), { maxBytes: 8 });
+      const version = found.kind === 'file' ? Buffer.from(found.content).toString().trim() : '';
+      return /^\d\d?(?:\.\d)?$/.test(version) ? [[dir, version]] : [];
+    });
+    return Object.fromEntries(versions);
   }),
   action(measureDataOnNode, async ({ engine, clock }, { body: { source } }, { signal }) => {
     const path = await hostPathOf(engine, source);

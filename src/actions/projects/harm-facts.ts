@@ -11,6 +11,8 @@ import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
+import type { NodeObject } from '../../model/objects.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 
 type Parts = AskingParts & Pick<Context, 'queries'>;
 
@@ -43,10 +45,8 @@ async function measureBoth(
   const measured = [from, to ?? []].flat().map(async (place): Promise<[string, DataUse][]> => {
     // Of replicas with their own data, the first stands for all.
     const source = place.source.replaceAll(/\{\{\s*\.Task\.Slot\s*\}\}/g, '1');
-    const volume = queries.all('volume').find((one) => one.name === source.split('/')[0]);
-    const nodeIds = volume?.nodeId == null ? tasks.map((one) => one.nodeId) : [volume.nodeId];
     const results = await askNodes(parts, {
-      nodes: queries.all('node').filter(({ id }) => nodeIds.includes(id)),
+      nodes: nodesWithData(queries, source, tasks),
       msMax: answerMsMax,
       signal,
       ask: async (node, late): Promise<DataUse> => {
@@ -60,6 +60,17 @@ async function measureBoth(
     return newest === undefined ? [] : [[place.source, newest]];
   });
   return (await Promise.all(measured)).flat();
+}
+
+/** Lists the node of a volume, or else the nodes of the tasks that mount it. */
+export function nodesWithData(
+  queries: Parts['queries'],
+  source: string,
+  tasks: readonly TaskObject[],
+): NodeObject[] {
+  const volume = queries.all('volume').find((one) => one.name === source.split('/')[0]);
+  const nodeIds = volume?.nodeId == null ? tasks.map((one) => one.nodeId) : [volume.nodeId];
+  return queries.all('node').filter(({ id }) => nodeIds.includes(id));
 }
 
 async function isRejected(

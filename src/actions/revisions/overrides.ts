@@ -6,6 +6,7 @@ import {
   type DatabaseKind,
   databaseNames,
   overrideCharsMax,
+  overridePath,
   overrideRecords,
 } from '../../model/revisions/override.ts';
 import { type Action, managerAction } from '../action.ts';
@@ -22,6 +23,9 @@ import { settlementsOf } from './settled-options.ts';
 import { overrideOf } from './variables.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
+import { hasFailed } from '../../cluster/decide/revisions.ts';
+import { sourceOfRevision } from '../../cluster/decide/revisions/kept-source.ts';
+import { revisionsOfProject } from '../../cluster/state/view.ts';
 
 const overridesMax = 1_000;
 
@@ -95,11 +99,24 @@ export const overrideActions: readonly Action[] = [
       kind: 'override',
       projectName: project,
       edit: body,
+      ...(body.kind === 'add-database' && {
+        formerOverride: lastOverrideWith(context.queries, project, body.database),
+      }),
       env: context.daemon.clientEnv,
     } as const;
     return toTheEnd(runSourceJob(job, new AbortController().signal));
   }),
 ];
+
+/** Finds the override file with which a removed database has last run. Its volume needs the same version again. */
+function lastOverrideWith(queries: Queries, project: string, kind: DatabaseKind): string | undefined {
+  const [view, { service }] = [queries.view(), databaseNames[kind]];
+  const revision = revisionsOfProject(view, project).find(
+    (one) => !hasFailed(one) && Object.hasOwn(one.services, service),
+  );
+  const file = revision && sourceOfRevision(view, revision)?.files[overridePath];
+  return file == null ? undefined : Buffer.from(file, 'base64').toString();
+}
 
 /** PostgreSQL and MariaDB use the same name for their volume, which outlasts `database rm`. */
 function refuseOtherFiles(queries: Queries, project: string, kind: DatabaseKind): void {

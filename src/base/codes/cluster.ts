@@ -34,6 +34,8 @@ export const clusterCodes = {
     'A mounted path has files on a node other than the one that the service gets (warning).',
   CLUSTER_FILES_NOT_PLACED: 'A node did not get the files of a revision.',
   CLUSTER_DATABASE_PUBLIC: 'A warning that a database is published on all addresses.',
+  CLUSTER_DATABASE_VERSION:
+    "PostgreSQL would start on the files of another major version, which it can't read.",
   CLUSTER_DATA_HIDDEN:
     'A change would take a service back to older data, or remove the only service with some data.',
   CLUSTER_LOCKED_OUT: 'A change would give a service a password that its database rejects.',

@@ -13,7 +13,7 @@ const commandsByReach: readonly (readonly [Reach, string])[] = [
     'app, audit, backup, database, deploy, domain, env, git, ingress, job, node, notify, override, permit, ' +
       'rollback, service, silence, status, ui, user, why, ' +
       'swarm init, swarm join-token, swarm unlock, swarm update, swarm upgrade, volume accept-loss, volume add, ' +
-      'volume backup, volume kept, volume move, volume promote, volume put-back, volume restore',
+      'volume backup, volume kept, volume move, volume promote, volume put-back, volume restore, volume standby',
   ],
   ['names', 'exec, logs, restart'],
   [

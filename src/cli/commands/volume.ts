@@ -18,6 +18,7 @@ export const volumeCommand: Definition = defineGroup({
     'put-back': async () => (await import('./backups/volume-data.ts')).volumePutBackCommand,
     restore: async () => (await import('./backups/volume-data.ts')).volumeRestoreCommand,
     rm: async () => (await import('./volume-rm.ts')).volumeRmCommand,
+    standby: async () => (await import('./volume-standby.ts')).volumeStandbyCommand,
   },
   notYet: { update: 'it only applies to CSI volumes, which are not supported' },
   aliases: { list: 'ls', remove: 'rm' },

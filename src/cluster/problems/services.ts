@@ -74,7 +74,12 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   );
   const failing = slotCount(tasks.filter((_, index) => failures[index] !== null));
   const name = tasks[0]?.containerName ?? service.name;
-  const { lostNode: _node, isOfMemory: _memory, ownFix, ...failure } = first;
+  const {
+    lostNode: _node,
+    isOfMemory: _memory,
+    ownFix = resetFix(service, tasks, first),
+    ...failure
+  } = first;
   return {
     ...failure,
     ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
@@ -88,6 +93,21 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
       ownFix === undefined &&
       asEffectOfRelease(view, service, first)),
   };
+}
+
+/** Offers a new volume to an added database that fails on the files of its first start. */
+function resetFix(
+  { projectName }: ServiceObject,
+  tasks: readonly TaskObject[],
+  failure: Failure,
+): string | undefined {
+  const isOfFiles =
+    ['unhealthy', 'crash-loop', 'exited'].includes(failure.kind) && failure.isOfMemory !== true;
+  if (!isOfFiles || !tasks.some((one) => one.status.isFirstStartOpen === true)) return undefined;
+  return (
+    'this new database has never been healthy, so its first start may have been cut short; ' +
+    `to set its files aside and begin again: flotilla database reset -p ${projectName}`
+  );
 }
 
 /** Counts the slots of these tasks, so that a container and its waiting successor count as one. */

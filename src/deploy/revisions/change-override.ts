@@ -32,7 +32,7 @@ import { databasesIn } from '../../spec/print/edit-databases.ts';
  * has passed, and is taken back if the deployment fails. Errors: those of `deploy` and `editedOverride`.
  */
 export async function* changeOverrideFile(
-  { projectName: project, edit }: OverrideJob,
+  { projectName: project, edit, formerOverride }: OverrideJob,
   client: Client<unknown>,
   logins: Logins,
 ): Reporting {
@@ -42,6 +42,7 @@ export async function* changeOverrideFile(
   const { text, host } = await editedOverride(edit, {
     projectName: project,
     text: stored ?? '',
+    formerOverride,
     loadRunning: async () => (revision === null ? null : projectOf(source, client)),
   });
   const next = text.trim() === '' ? null : text;

@@ -7,12 +7,19 @@ import type { OverrideEdit } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { clientIn, databaseFor, withDatabase } from './add-database.ts';
-import { withoutDatabase } from '../../spec/print/edit-databases.ts';
+import {
+  databasesIn,
+  withDatabaseImage,
+  withDatabasesOf,
+  withoutDatabase,
+} from '../../spec/print/edit-databases.ts';
 import { withVolume } from './add-volume.ts';
+import { withoutStandby, withStandby } from './set-standby.ts';
 
 type Present = {
   readonly projectName: string;
   readonly text: string;
+  readonly formerOverride?: string | undefined;
   /** The project of the running revision; null if there is none. */
   readonly loadRunning: () => Promise<Project | null>;
 };
@@ -29,7 +36,13 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   if (edit.kind === 'add-database') {
     const running = { ...present, project: await present.loadRunning() };
     const client = edit.service ?? clientIn(running.project, present.projectName);
-    return { text: withDatabase(databaseFor({ kind: edit.database }, [client], running), running) };
+    const text = withDatabase(databaseFor({ kind: edit.database }, [client], running), running);
+    return { text: withDatabasesOf(text, present.formerOverride ?? '', [edit.database]) };
+  }
+  if (edit.kind === 'set-database-image') return { text: upgradedOverride(edit, present) };
+  if (edit.kind === 'set-standby') {
+    if (edit.keys === null) return { text: withoutStandby(present) };
+    return { text: withStandby(edit.keys, { ...present, project: await present.loadRunning() }) };
   }
   if (edit.kind === 'add-volume') {
     const project = await present.loadRunning();
@@ -65,6 +78,18 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   throw badRequest(
     `the override file of ${projectName} has other routes for ${host}, or an alias where the route belongs`,
     `edit it yourself: flotilla override show ${projectName}, and then flotilla override set`,
+  );
+}
+
+/** The override file with another image for a database. Errors: DAEMON_BAD_REQUEST. */
+export function upgradedOverride(
+  edit: Parameters<typeof withDatabaseImage>[1],
+  { projectName, text }: Pick<Present, 'projectName' | 'text'>,
+): string {
+  if (databasesIn(text).includes(edit.database)) return withDatabaseImage(text, edit);
+  throw badRequest(
+    `the override file of ${projectName} has no ${edit.database} database`,
+    'for a database of your own compose file, see "Update the database" in docs/guide/databases.md',
   );
 }
 

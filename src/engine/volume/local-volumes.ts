@@ -22,6 +22,7 @@ import {
   type VolumeFiles,
   volumeFiles,
 } from './volume-files.ts';
+import { firstStartNotes } from './first-start-notes.ts';
 
 /** The volumes of one node, and what containers need from them. */
 export type LocalVolumes = Volumes & {
@@ -67,7 +68,7 @@ export const ownerLabel = 'io.flotilla.slot-owner';
 /**
  * Volumes are in dataRoot/volumes/<name>/volume.json and /_data. `_data.new` is a copy in progress,
  * `_data.fill` a complete copy that is being moved into `_data`, `.<name>.gone` a removal in progress.
- * `owner` is the note of image-owner.ts.
+ * `owner` is the note of image-owner.ts, and `first-start` that of first-start-notes.ts.
  * `usersOf` returns the names of containers that mount a volume.
  */
 export function localVolumes(options: {
@@ -102,6 +103,7 @@ export function localVolumes(options: {
       return stored === null ? null : toInfo(name, stored);
     },
     isEmpty: (name) => isEmpty(files, name),
+    firstStart: firstStartNotes(files),
     isUnchangedSince: async (data, sinceMs, signal) => {
       const { isUnchangedSince } = await import('../../os/unchanged-tree.ts');
       if ('source' in data) return isUnchangedSince(data.source, sinceMs, signal);

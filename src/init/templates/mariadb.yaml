@@ -11,7 +11,11 @@ services:
     x-generate: [DB_PASSWORD, DB_ROOT_PASSWORD]
     volumes: ["db-data:/var/lib/mysql"]
     stop_grace_period: 1m
-    healthcheck: {test: "mariadb-admin ping -h 127.0.0.1", interval: 5s, start_period: 5m}
+    healthcheck:
+      # It logs in over the network, like the application.
+      test: MYSQL_PWD=$$MARIADB_PASSWORD mariadb -h "$$(hostname)" -u "$$MARIADB_USER" -e 'do 1' "$$MARIADB_DATABASE"
+      interval: 5s
+      start_period: 5m
 volumes:
   db-data:
     # A backup saves a dump, which also suits a later version of MariaDB.

@@ -1,6 +1,6 @@
 services:
   db:
-    image: postgres:17
+    image: postgres:17-trixie
     restart: unless-stopped
     # Many applications demand TLS, so the server offers it with a self-signed certificate.
     command:
@@ -20,7 +20,11 @@ services:
     volumes: ["db-data:/var/lib/postgresql/data"]
     shm_size: 128m
     stop_grace_period: 1m
-    healthcheck: {test: "pg_isready -h 127.0.0.1 -U app", interval: 5s, start_period: 5m}
+    healthcheck:
+      # It logs in over the network, like the application. The image asks for no password on 127.0.0.1.
+      test: PGPASSWORD=$$POSTGRES_PASSWORD psql -w -h "$$(hostname)" -U "$$POSTGRES_USER" -d "$$POSTGRES_DB" -c ''
+      interval: 5s
+      start_period: 5m
 volumes:
   db-data:
     # A backup saves a dump, which also suits a later version of PostgreSQL.

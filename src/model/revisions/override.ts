@@ -1,6 +1,8 @@
 import {
   integer,
   listOf,
+  mapOf,
+  nullable,
   object,
   oneOf,
   optional,
@@ -77,7 +79,14 @@ export const overrideEdit = variants('kind', {
     database: oneOf(...databaseKinds),
     service: optional(text),
   }),
+  'set-database-image': object({
+    kind: oneOf('set-database-image'),
+    database: oneOf(...databaseKinds),
+    image: text,
+  }),
   'add-volume': object({ kind: oneOf('add-volume'), paths: listOf(text), service: optional(text) }),
+  /** `keys`: those of `x-standby` to change; null removes it. */
+  'set-standby': object({ kind: oneOf('set-standby'), keys: nullable(mapOf(text)) }),
   'remove-route': object({ kind: oneOf('remove-route'), host: text }),
   'remove-database': object({ kind: oneOf('remove-database'), database: oneOf(...databaseKinds) }),
 });

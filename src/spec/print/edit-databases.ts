@@ -1,8 +1,9 @@
-import { type Document, isCollection, isMap, isNode, isScalar, isSeq } from 'yaml';
+import { type Document, isMap, isScalar, isSeq } from 'yaml';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../../model/revisions/override.ts';
 import { databaseNamed, isDataDir } from '../../model/data/databases.ts';
 import { editableDocument } from './editable-document.ts';
-import { isEqual, isRecord } from '../../base/record.ts';
+import { isRecord } from '../../base/record.ts';
+import { type Edit, edited, prune, textOf, valueAt } from './edit-values.ts';
 
 /** The databases that `database add` has put into the text of a compose file. */
 export function databasesIn(text: string): DatabaseKind[] {
@@ -33,28 +34,68 @@ export function withoutDatabase(text: string, kind: DatabaseKind): string | null
   }
   prune(document, ['services', service]);
   prune(document, ['volumes', volume]);
-  const isEmpty = isMap(document.contents) && document.contents.items.length === 0;
-  return isEmpty ? '' : document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  return textOf(document);
 }
 
 /** Gives each database that both texts have the image and the data directory that it has in `former`. */
-export function withDatabasesOf(text: string, former: string): string {
+export function withDatabasesOf(
+  text: string,
+  former: string,
+  kinds: readonly DatabaseKind[] = databasesIn(text),
+): string {
   const [document, model] = [editableDocument(text), editableDocument(former)];
-  const edits = databasesIn(text)
-    .filter((kind) => databasesIn(former).includes(kind))
-    .flatMap((kind) => editsFor(kind, document, model))
-    .filter(({ path, value }) => !isEqual(valueAt(document, path), value));
-  for (const { path, value } of edits) {
-    const parent = path.slice(0, -1);
-    if (!isCollection(document.getIn(parent))) document.setIn(parent, document.createNode({}));
-    if (value === undefined) document.deleteIn(path);
-    else document.setIn(path, document.createNode(value));
-  }
-  return edits.length === 0 ? text : document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  const common = kinds.filter((kind) => databasesIn(former).includes(kind));
+  return edited(
+    text,
+    common.flatMap((kind) => editsFor(kind, document, model)),
+  );
 }
 
-/** undefined removes the key. */
-type Edit = { readonly path: readonly string[]; readonly value: unknown };
+/** Gives a database another image. `target`: where that image wants the volume. */
+export function withDatabaseImage(
+  text: string,
+  {
+    database,
+    image,
+    target,
+  }: { readonly database: DatabaseKind; readonly image: string; readonly target?: string },
+): string {
+  const [document, service] = [editableDocument(text), ['services', databaseNames[database].service]];
+  const mounts = [valueAt(document, [...service, 'volumes']) ?? []].flat().map((mount: unknown) => {
+    if (target === undefined || !isDataDir(databaseNamed(database), endsOf(mount)[1] ?? ''))
+      return mount;
+    return isRecord(mount) ? { ...mount, target } : endsOf(mount).with(1, target).join(':');
+  });
+  return edited(text, [
+    { path: [...service, 'image'], value: image },
+    { path: [...service, 'volumes'], value: mounts },
+    // Without this variable, the image leaves its system tables as they are.
+    ...(database === 'mariadb' ? [variableEdit(document, service, ['MARIADB_AUTO_UPGRADE', '1'])] : []),
+  ]);
+}
+
+/** Reads a variable of a service in either syntax. */
+function variableOf(document: Document, service: readonly string[], name: string): unknown {
+  const all = valueAt(document, [...service, 'environment']);
+  if (!Array.isArray(all)) return isRecord(all) ? all[name] : undefined;
+  return all
+    .map(String)
+    .find((one) => one.startsWith(`${name}=`))
+    ?.slice(name.length + 1);
+}
+
+function variableEdit(
+  document: Document,
+  service: readonly string[],
+  [name, value]: [string, unknown],
+): Edit {
+  const path = [...service, 'environment'];
+  const all = valueAt(document, path);
+  if (!Array.isArray(all)) return { path: [...path, name], value };
+  if (variableOf(document, service, name) === value) return { path, value: all };
+  const others = all.filter((one) => !String(one).startsWith(`${name}=`));
+  return { path, value: typeof value === 'string' ? [...others, `${name}=${value}`] : others };
+}
 
 function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit[] {
   const [service, database] = [['services', databaseNames[kind].service], databaseNamed(kind)];
@@ -64,9 +105,7 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
   const saved = mountsIn(model).find(isOfData);
   if (saved === undefined || !mountsIn(document).some(isOfData)) return [];
   const [key = ''] = endsOf(saved);
-  const dirVariable = isMap(document.getIn([...service, 'environment']))
-    ? database?.dirVariable
-    : undefined;
+  const dirName = database?.dirVariable?.name;
   const isNewVolume = model.hasIn(['volumes', key]) && !document.hasIn(['volumes', key]);
   return [
     copy(...service, 'image'),
@@ -74,7 +113,9 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
       path: [...service, 'volumes'],
       value: mountsIn(document).map((one) => (isOfData(one) ? saved : one)),
     },
-    ...(dirVariable === undefined ? [] : [copy(...service, 'environment', dirVariable.name)]),
+    ...(dirName === undefined
+      ? []
+      : [variableEdit(document, service, [dirName, variableOf(model, service, dirName)])]),
     // A declaration that both have keeps its present protection.
     isNewVolume
       ? { path: ['volumes', key], value: valueAt(model, ['volumes', key]) ?? {} }
@@ -82,19 +123,7 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
   ];
 }
 
-function valueAt(document: Document, path: readonly string[]): unknown {
-  const found = document.getIn(path);
-  return isNode(found) ? found.toJS(document) : found;
-}
-
 /** Returns the source and the target of a mount in either syntax. */
 function endsOf(mount: unknown): string[] {
   return isRecord(mount) ? [mount['source'], mount['target']].map(String) : String(mount).split(':');
-}
-
-function prune(document: Document, path: readonly unknown[]): void {
-  if (path.length === 0 || !document.hasIn(path)) return;
-  document.deleteIn(path);
-  const parent = document.getIn(path.slice(0, -1));
-  if (isCollection(parent) && parent.items.length === 0) prune(document, path.slice(0, -1));
 }

@@ -66,7 +66,7 @@ test('the paths of a project move with all services that mount them, and a later
 
 test('with `x-standby` on the service, they survive their node', async () => {
   const containerId = await manager.ok(['ps', '-q', '--filter', 'name=shop-db-1']);
-  expect(await inProject('status shop')).toContain('give the service db x-standby');
+  expect(await inProject('status shop')).toContain('volume standby -p shop');
   await manager.ok(['node', 'update', '--availability', 'pause', 'node1']);
   await up({ environment: { V: 2 }, 'x-standby': { every: '5s' } });
   expect(await manager.ok(['ps', '-q', '--filter', 'name=shop-db-1'])).toBe(containerId);

@@ -54,7 +54,6 @@ export function useShop(servers: number) {
   async function growAndLoseServer(to: string): Promise<void> {
     const [first, second] = lab.machines;
     await follow(partOf('backups', { to: 'Back up Flotilla' }));
-    addKeysOf(partOf('servers'));
     await follow(partOf('servers', { to }));
     await follow(partOf('servers', { from: 'Take a server out', to: 'When a server is lost' }));
     await first.powerOff();

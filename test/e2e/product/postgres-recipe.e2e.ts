@@ -1,6 +1,4 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { hasMicromamba, noMicromamba } from '../programs.ts';
-import { buildNextPostgres } from './database-images.ts';
 import { application, databaseFiles, giveRepository, timeoutMs } from './recipe-rig.ts';
 import { makeWorld, type World } from './world.ts';
 
@@ -55,7 +53,7 @@ beforeAll(async () => {
   await shop.compose('backup --init');
 });
 afterAll(async () => {
-  for (const name of ['shop', 'staging', 'next', 'again'])
+  for (const name of ['shop', 'staging', 'next', 'again', 'slow'])
     await world.run(['compose', '-p', name, 'down', '-t', '0']);
   await world.close();
 });
@@ -97,11 +95,7 @@ test('staging keeps its superuser and its passwords, and can be backed up', asyn
   await staging.compose('down -t 0');
 });
 
-test('a later major version loads the dump, and its own dump under another superuser', async ({
-  skip,
-}) => {
-  skip(!hasMicromamba, noMicromamba);
-  await buildNextPostgres(world);
+test('a later major version loads the dump, and its own dump under another superuser', async () => {
   const [next, again] = [application(world, 'next'), application(world, 'again')];
   await next.up(files('postgres', 'next', { image: 'postgres:17' }));
   await next.compose('restore --from shop');
@@ -123,4 +117,20 @@ test('a later major version loads the dump, and its own dump under another super
   await shop.compose('restore --data-only');
   expect(await shop.psql(`${owner}/shop`, 'show server_version')).toMatch(/^17/);
   await expectRows(shop, 'web:changed');
+});
+
+test('a restore waits for the final server, although the health check passes on the temporary one', async () => {
+  const slow = application(world, 'slow');
+  const seed = 'select pg_sleep(6); create table orders(n int)';
+  await slow.up(
+    databaseFiles('postgres', {
+      environment: { POSTGRES_PASSWORD: 'x' },
+      init: seed,
+      check: 'pg_isready',
+    }),
+  );
+  await slow.exec('sh', '-c', 'until pg_isready -h 127.0.0.1; do sleep 1; done');
+  await slow.psql('postgres:x/postgres', 'insert into orders values (7)');
+  for (const line of ['backup', 'restore']) await slow.compose(line);
+  expect(await slow.psql('postgres:x/postgres', 'select n from orders')).toBe('7');
 });

@@ -47,6 +47,7 @@ export const allChecks: readonly Check[] = [
   surveyMachines,
   checkLinks,
   checkNeeds,
+  checkDatabaseVersions,
   checkImageVolumes,
   checkLeftDir,
   checkSplitPaths,
@@ -212,6 +213,18 @@ function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
     settled: choice.settled(),
     moved: choice.moved(),
   });
+}
+
+async function* checkDatabaseVersions(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  const { context, caller, choice, deployment } = plan;
+  const hasPostgres = Object.values(deployment.project.services).some((one) =>
+    one.image?.includes('postgres'),
+  );
+  if (!hasPostgres || deployment.restoredFrom !== undefined) return;
+  // A single node has pulled its images by now.
+  if (context.queries.all('node').length < 2) await choice.fromNodes();
+  const { checkPostgresVersions } = await import('../../databases/other-version.ts');
+  yield* checkPostgresVersions({ context, deployment: pinned(plan), signal: caller.signal });
 }
 
 function checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {

@@ -15,20 +15,28 @@ type Restore = {
   readonly subject: string;
   /** What to say if the command ends before the outcome is known. */
   readonly unknown: string;
+  /** An upgrade of a database may also change it without a restore. */
+  readonly isUpgrade?: boolean;
   readonly flags?: Parameters<typeof printModes>[1];
 };
 
 /** Prints the progress of a restore. After Ctrl-C, it says which data is live, or how to find that out. */
 export async function followRestore(
   context: CliContext,
-  { call, cancel, id, subject, unknown, flags = {} }: Restore,
+  { call, cancel, id, subject, unknown, isUpgrade = false, flags = {} }: Restore,
 ): Promise<void> {
   const client = await context.daemon();
-  const printer = progressPrinter(context, printModes(context, flags), 'restore');
+  const printer = progressPrinter(
+    context,
+    printModes(context, flags),
+    isUpgrade ? 'upgrade' : 'restore',
+  );
   const say = (message: string): void =>
     printer.event({ kind: 'warning', code: 'CLI_INTERRUPTED', message });
   const detached = new AbortController();
-  let outcome = `the restore was cancelled before it began: ${subject} is unchanged`;
+  let outcome = isUpgrade
+    ? unknown
+    : `the restore was cancelled before it began: ${subject} is unchanged`;
   let isRestoring = false;
   let isCancelling = false;
   async function* events(signal: AbortSignal): AsyncIterable<ChangeEvent> {

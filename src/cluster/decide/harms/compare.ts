@@ -67,7 +67,7 @@ export function checkRemainder(
 }
 
 /** Whether it comes from one of Docker's commands or from `compose rollback`, which keep their meaning. */
-function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
+export function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
   return [commit, redeploy, source].every((one) => one === undefined);
 }
 

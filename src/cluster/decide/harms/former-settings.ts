@@ -45,7 +45,7 @@ function asRisk(warning: Warning | null): Diagnostic[] {
 
 function badVersion(view: View, revision: RevisionObject): Warning | null {
   const { number, projectName } = revision;
-  const hint = `\`flotilla compose -p ${projectName} history\` lists the other revisions`;
+  const hint = `\`flotilla app history -p ${projectName}\` lists the other revisions`;
   if (resultOf(revision) === 'failed') return { message: `revision ${number} has failed before`, hint };
   const next = revisionsOfProject(view, projectName).findLast(
     (one) => one.number > number && !hasFailed(one),

@@ -156,13 +156,12 @@ function risksOn(
     if (ties.length === 0) return crowdingOf(view, service);
     const isCopiable = (one: NodeData): boolean =>
       projectPathsOf(view, service).some((path) => isWithin(path.name, one.name));
-    const remedyOf = (one: (typeof ties)[number]): string => {
-      if (one.kind === 'volume') return 'give it';
-      return isCopiable(one) ? `give the service ${name}` : 'use a named volume with';
-    };
     return ties.map((one) => ({
       cause: `${name} waits for ${dataText(one)}`,
-      remedy: `${remedyOf(one)} x-standby`,
+      remedy:
+        one.kind === 'volume' || isCopiable(one)
+          ? `keep a standby copy: flotilla volume standby -p ${service.projectName}`
+          : 'use a named volume with x-standby',
       isLasting: true,
     }));
   });

@@ -1,3 +1,5 @@
+import { awaitFinalServer } from './final-server.ts';
+
 /* The shell scripts of `x-backup: mariadb`. They read the variables of the official image, and suit any `sh`. */
 
 /** Logs in as root. The image prefers its `MARIADB_` variables to those with `MYSQL_`. */
@@ -6,6 +8,7 @@ value_of() { if [ -n "$2" ]; then cat "$2"; else printf %s "$1"; fi; }
 MYSQL_PWD=$(value_of "$MARIADB_ROOT_PASSWORD" "$MARIADB_ROOT_PASSWORD_FILE")
 [ -n "$MYSQL_PWD" ] || MYSQL_PWD=$(value_of "$MYSQL_ROOT_PASSWORD" "$MYSQL_ROOT_PASSWORD_FILE")
 export MYSQL_PWD
+${awaitFinalServer('mariadb-admin -u root ping')}
 `;
 
 export const mariadbDump: string =

@@ -1,17 +1,20 @@
+import { awaitFinalServer } from './final-server.ts';
+
 /* The shell scripts of `x-backup: postgres`. They read the variables of the official image, and suit any `sh`. */
 
 /** Logs in as the image's superuser, through the socket if that works. */
-const login = `
+export const postgresLogin: string = `
 value_of() { if [ -n "$2" ]; then cat "$2"; else printf %s "$1"; fi; }
 user=$(value_of "$POSTGRES_USER" "$POSTGRES_USER_FILE")
 password=$(value_of "$POSTGRES_PASSWORD" "$POSTGRES_PASSWORD_FILE")
 export PGUSER="\${user:-postgres}" PGPASSWORD="\${PGPASSWORD:-$password}"
 export PGOPTIONS="$PGOPTIONS -c client_min_messages=warning"
 sql() { psql -X -w -qAt -v ON_ERROR_STOP=1 "$@"; }
+${awaitFinalServer('pg_isready')}
 sql -d template1 -c '' 2>/dev/null || export PGHOST=127.0.0.1
 `;
 
-export const postgresDump: string = `${login}pg_dumpall -w --clean --if-exists
+export const postgresDump: string = `${postgresLogin}pg_dumpall -w --clean --if-exists
 `;
 
 /** Defines `drop_databases CONDITION DATABASE`, which works from a session in DATABASE. */
@@ -93,7 +96,7 @@ if [ "$(sql -d template1 -c "SELECT current_setting('server_version_num')::int >
 else force_drop() { cat; }; fi
 `;
 
-export const postgresLoad: string = `${login}${findPrimary}${forceDrop}${dropDatabases}${adaptRoles}
+export const postgresLoad: string = `${postgresLogin}${findPrimary}${forceDrop}${dropDatabases}${adaptRoles}
 read -r _ && read -r title
 [ "$title" = '-- PostgreSQL database cluster dump' ] || { echo 'this is not a dump of pg_dumpall' >&2; exit 1; }
 own=$(sql -d template1 -c 'SELECT quote_ident(current_user)')
@@ -125,7 +128,7 @@ s/\n.*//
  * Loads what `pg_dump` has printed for the database `postgres` alone. Such a dump has no roles, so those of the first
  * start stay, and missing ones are created without a login.
  */
-export const postgresLoadOfOneDatabase: string = `${login}${dropDatabases}
+export const postgresLoadOfOneDatabase: string = `${postgresLogin}${dropDatabases}
 drop_databases "datname = 'postgres'" template1
 sql -d template1 -c 'CREATE DATABASE postgres TEMPLATE template0'
 LC_ALL=C sed -E '${createUsedRoles}' | sql -d postgres >/dev/null

@@ -1,0 +1,184 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { addTags } from '../../lab/first-hour/base-images.ts';
+import { needDebian } from '../programs.ts';
+import { needImages } from './database-images.ts';
+import { laptopOf } from './laptop.ts';
+import { useWorld } from './use-world.ts';
+import { home, type World } from './world.ts';
+
+// Added databases with their real servers, judged by their rows. The tests build on each other.
+vi.setConfig({ testTimeout: 300_000 });
+let world: World, shop;
+useWorld((made) => void (world = made), 180_000);
+
+const patiently = { timeout: 90_000, interval: 1_000 };
+const run = (line: string) => world.run(line.split(' '), { timeoutMs: 200_000 });
+const ok = (line: string) =>
+  world.ok(line.split(' '), { timeoutMs: 200_000 }).then((one) => one.stdout + one.stderr);
+const inside = async (app: string, service: string, script: string) =>
+  (await world.ok(['compose', '-p', app, 'exec', '-T', service, 'sh', '-c', script])).stdout.trim();
+const sql = (text: string) => inside('shop', 'web', `psql "$DATABASE_URL" -qAt -c "${text}"`);
+const state = () => sql("select left(current_setting('server_version'), 2), count(*) from orders");
+const status = async (app: string) => (await run(`status ${app}`)).stdout;
+const sleeper = (image: string) => `{image: '${image}', command: sleep 1d, stop_signal: KILL}`;
+
+async function editOverride(app: string, edit: (text: string) => string) {
+  const { stdout } = await run(`override show ${app}`);
+  return run(`override set ${app} ${world.project({ file: edit(stdout) })}/file`);
+}
+
+beforeAll(async () => {
+  await needDebian('git=git', 'restic=restic');
+  await needImages('postgres-18', 'mariadb', 'mariadb-11.8');
+  world.setEnv('DOCKER_CONFIG', join(world.dir, 'docker'));
+  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
+  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
+  shop = laptopOf(world, 'shop', {
+    'compose.yaml': `services: {web: ${sleeper('postgres:17')}, idle: ${sleeper('busybox')}}`,
+  });
+  await shop.ok('deploy');
+  await ok('database add shop postgres --service web');
+  await sql('create table orders as select generate_series(1, 50) i');
+  await ok('compose -p shop backup --init');
+}, 600_000);
+afterAll(async () => {
+  for (const name of ['shop', 'blog']) await run(`compose -p ${name} down -v -t 0`);
+}, 90_000);
+
+test('a rejected login is a problem, but blocks neither connections, a backup nor its cure', async () => {
+  const started = () => ok('inspect -f {{.State.StartedAt}} shop-db-1');
+  const before = await started();
+  await sql("alter user app password 'second-one'");
+  await expect.poll(() => status('shop'), patiently).toContain('health check of shop-db-1 fails');
+  expect(await status('shop')).not.toContain('database reset');
+  expect((await run('database reset shop')).stderr).toContain('may have rows');
+  await inside('shop', 'web', "psql postgres://app:second-one@db/app -c ''");
+  await ok('compose -p shop backup');
+  await ok('env apply shop');
+  expect(await started()).toBe(before);
+  await ok('env set shop DB_PASSWORD=second-one');
+  await ok('env apply shop');
+  expect(await state()).toBe('17|50');
+});
+
+test('another major version on the same files is refused, and so is an upgrade backwards', async () => {
+  expect(await editOverride('shop', (text) => text.replace('postgres:17', 'postgres:18'))).toMatchObject(
+    {
+      code: 1,
+      stderr: expect.stringContaining('database upgrade -p shop --to 18'),
+    },
+  );
+  expect((await run('database upgrade shop --to 15-bookworm')).stderr).toContain(
+    'may not read the data',
+  );
+  expect(await ok('database upgrade shop')).toContain('Unchanged');
+  expect(await state()).toBe('17|50');
+});
+
+test('an upgrade does not go on beside a client that could write', async () => {
+  await world.ok(['exec', '-d', 'shop-db-1', 'psql', '-c', 'select pg_sleep(200)']);
+  expect((await run('database upgrade shop --to 18')).stderr).toContain('close the connections');
+  await expect.poll(state, patiently).toBe('17|50');
+  await sql("select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'");
+});
+
+test('a dump that the new server rejects leaves the former one in service', async () => {
+  await sql("alter table orders add constraint old check (version() like 'PostgreSQL 17%')");
+  expect((await run('database upgrade shop --to 18')).stderr).toContain('violates check constraint');
+  await expect.poll(state, patiently).toBe('17|50');
+  await sql('alter table orders drop constraint old');
+});
+
+test('an upgrade keeps the rows and the former files, and later changes keep the upgrade', async () => {
+  await ok('compose -p shop stop idle');
+  expect(await ok('database upgrade shop --to 18')).toContain('50 rows');
+  expect(await ok('ps -q --filter name=shop-idle')).toBe('');
+  const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
+  expect(await ok(`run --rm -v ${kept}:/kept busybox cat /kept/PG_VERSION`)).toBe('17\n');
+  await sql('insert into orders values (0)');
+  const container = await ok('ps -q --filter name=shop-db');
+  shop.write({ 'compose.yaml': `services: {web: ${sleeper('postgres:17')}}` });
+  await shop.ok('deploy');
+  await shop.ok('rollback -p shop');
+  expect(await ok('ps -q --filter name=shop-db')).toBe(container);
+  await ok('database rm shop postgres');
+  await ok('database add shop postgres --service web');
+  expect(await state()).toBe('18|51');
+  await ok('backup restore -p shop');
+  await shop.ok('deploy');
+  expect(await state()).toBe('17|50');
+});
+
+const mariadb = (text: string) =>
+  inside('blog', 'db', `MYSQL_PWD=$MARIADB_PASSWORD mariadb -N -h db -u app app -e "${text}"`);
+
+test('a first start that was cut short is not healthy, and can begin again', async () => {
+  // This server ends before it has its accounts, but only once.
+  const cut = `test -e /cut || { touch /cut; mariadb-install-db --user=mysql --datadir=/var/lib/mysql; exit 1; }`;
+  await ok('database add blog mariadb --service web');
+  await editOverride('blog', (text) =>
+    text
+      .replace('start_period: 5m', 'start_period: 20s')
+      .replace(
+        '    restart:',
+        `    command: [sh, -c, '${cut}; exec docker-entrypoint.sh mariadbd']\n$&`,
+      ),
+  );
+  const blog = laptopOf(
+    world,
+    'blog',
+    { 'compose.yaml': `services: {web: ${sleeper('busybox')}}` },
+    { seenAt: '/media' },
+  );
+  expect((await blog.run('deploy')).code).toBe(1);
+  await expect.poll(() => status('blog'), patiently).toContain('database reset -p blog');
+  await ok('database reset -p blog');
+  await mariadb('create table posts as select 7 i');
+  expect((await run('database reset -p blog')).code).not.toBe(0);
+  await editOverride('blog', (text) => text.replace(/ +command:.*\n/, ''));
+});
+
+test('MariaDB upgrades in place, but only after a backup', async () => {
+  const rows = () => mariadb('select left(version(), 4), i from posts');
+  expect((await run('database upgrade blog --to 11.8 --repo /nowhere')).stderr).toContain(
+    'needs a backup first',
+  );
+  expect(await rows()).toBe('10.1\t7');
+  expect(await ok('database upgrade blog --to 11.8')).toContain('Backed up');
+  expect(await rows()).toBe('11.8\t7');
+});
+
+test("the guide's commands for MariaDB keep the rows, and change the password", async () => {
+  const [, part] = readFileSync(join(home, 'docs/guide/databases.md'), 'utf8').split('## With MariaDB');
+  const script = part
+    .match(/^ {4}.*/gm)
+    .join('\n')
+    .replaceAll('flotilla exec', `${home}/bin/flotilla exec -p blog`);
+  const env = { ...world.env, HOME: world.project({}), DB_PASSWORD: 'second-one' };
+  expect(execFileSync('sh', ['-ec', script], { env, encoding: 'utf8' })).toContain('posts');
+  await ok('env set blog DB_PASSWORD=wrong-one DB_ROOT_PASSWORD=wrong-one');
+  expect((await run('env apply blog')).stderr).toContain('locks its backups out');
+  await ok('env set blog --from-revision 1 DB_ROOT_PASSWORD');
+  await ok('env set blog DB_PASSWORD=second-one');
+  await ok('env apply blog');
+  expect(await mariadb('select i from posts')).toBe('7');
+});
+
+test('Redis follows a tag that has moved', async () => {
+  const move = (step: number) =>
+    addTags(process.env['FLOTILLA_TEST_MIRROR'], {
+      name: 'redis',
+      tags: ['8-moving'],
+      env: [`STEP=${step}`],
+    });
+  await ok('database add blog redis --service web');
+  await inside('blog', 'redis', 'redis-cli set key kept');
+  await move(1);
+  await ok('database upgrade blog redis --to 8-moving');
+  await move(2);
+  await ok('database upgrade -p blog redis');
+  expect(await inside('blog', 'redis', 'echo $STEP $(redis-cli get key)')).toBe('2 kept');
+});
