@@ -302,13 +302,19 @@ describe('networks', () => {
 
   test("every node resolves STACK_SERVICE, its tasks and the containers' host names", async () => {
     const { run, write, machines } = await published('worker');
-    write(web(2, { hostname: 'peer-{{.Task.Slot}}.{{.Node.Hostname}}' }));
+    write(
+      web(2, {
+        hostname: 'peer-{{.Task.Slot}}.{{.Node.Hostname}}',
+        networks: { default: { aliases: ['ring'] } },
+      }),
+    );
     await run('compose up -d');
     await run(deploy);
     for (const machine of machines) {
       const text = JSON.stringify(stateOf(machine));
       const count = (name: string) => text.split(`"${name}"`).length - 1;
       expect(['app_web', 'tasks.app_web', 'peer-1.n1', 'peer-2.n2'].map(count)).toEqual([1, 2, 1, 1]);
+      expect(count('tasks.ring')).toBe(2);
     }
   });
 

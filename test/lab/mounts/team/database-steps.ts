@@ -57,7 +57,8 @@ export async function moveRows(
     await editOverride(story, user, (text) =>
       text
         .replace(/postgres:\d+/, `postgres:${major}`)
-        .replaceAll(/db-data(?:-\d+)?/g, `db-data${database.suffix}`)
+        // After a restore, the file also declares a volume that nothing mounts.
+        .replaceAll(/db-data(?:-\d+)?:(?=\/)/.exec(text)[0], `db-data${database.suffix}:`)
         .replace(/\/var\/lib\/postgresql(?:\/data)?/, postgresPaths[major].mount),
     );
   await story.type(user, inDatabase(user, 'psql', '-q', '-v', 'ON_ERROR_STOP=1'), {
