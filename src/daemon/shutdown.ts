@@ -16,7 +16,8 @@ type Parts = {
 };
 
 // NOTE: all steps together must take less than `TimeoutStopSec` in packaging/flotilla.service.
-const stopsMsMax = 60_000;
+/** Longer than the grace period of an added database, so that its last copy follows even a slow stop. */
+const stopsMsMax = 80_000;
 /** This includes a minute in which a leader of version 0.6 begins its next regular copy. */
 const lastCopiesMsMax = 90_000;
 const movesMsMax = 50_000;

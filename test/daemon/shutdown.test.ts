@@ -42,7 +42,7 @@ const copying = (hasStopped) => ({ copyingCount: hasStopped ? 0 : 1 });
 test.for([
   ['the copy arrives', { answer: copying }, 50, 50],
   ['the copy never arrives', { answer: () => ({ copyingCount: 1 }) }, 50, 140],
-  ['the writer does not stop', { answer: copying, stopSeconds: 100 }, null, 60],
+  ['the writer does not stop', { answer: copying, stopSeconds: 100 }, null, 80],
   ['there is no leader', { answer: () => Promise.reject(new Error('no leader')) }, null, 50],
   ['a leader of 0.6 makes a regular copy', { answer: () => ({}), copiedSeconds: 100 }, null, 100],
 ])(

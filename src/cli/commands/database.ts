@@ -92,7 +92,7 @@ const reset = defineAppCommand(
     declare: (command) =>
       command
         .description(
-          'Create an added database again whose first start has failed. Its files are set aside',
+          'Start over with an added database whose first start has failed. Its files are set aside',
         )
         .argument('[app]'),
   },

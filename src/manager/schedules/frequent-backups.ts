@@ -63,7 +63,9 @@ async function runOnce(
   const message = withoutSecrets(store.view(), plan, text).slice(0, messageLengthMax);
   if (state === 'failed') log.warn('manager.backup-failed', { schedule: name, error: message });
   const ended: Run = { ...run, state, message, endedMs: clock.nowMs() };
-  const cost = beganMs === undefined ? [] : [Math.round(clock.monotonicMs() - beganMs)];
+  // An outage of the storage must not stretch the interval after it.
+  const cost =
+    beganMs === undefined || state === 'failed' ? [] : [Math.round(clock.monotonicMs() - beganMs)];
   await update(parts, name, ({ runs, costsMs }) => ({
     runs: runs.map((one) => (one.id === run.id ? ended : one)),
     costsMs: [...cost, ...costsMs].slice(0, costsMax),

@@ -86,8 +86,7 @@ test('--at rescues deleted rows from a backup that shares its image, and the cop
   await ok('backup run shop');
   await ok('backup restore -p rescue --from shop --isolated --at', time);
   expect(await sql('select id from orders', 'rescue')).toBe('1\n2\n');
-  expect(await ok('app rm -p rescue --force')).not.toContain('Kept for a week');
-  await expect.poll(() => ok('volume ls --all-nodes'), patiently).not.toContain('rescue');
+  expect(await ok('app rm -p rescue --force')).toContain('Kept for a week');
   await expect(ok('backup restore -p shop --at 2h')).rejects.toThrow('its oldest one is of');
   await ok('backup rm shop');
 });

@@ -79,7 +79,9 @@ test('an included path is remembered, and its mount is not emptied', async () =>
 
 test('a tag belongs to its revision', async () => {
   await publish('two', 'api:v2');
-  expect(await laptop.ok('deploy --dry-run --var TAG --include dist')).toMatch(/TAG=v2[^]*dist\/page/);
+  expect(await laptop.ok('deploy --dry-run --var TAG --include dist')).toMatch(
+    /variable TAG[^]*dist\/page/,
+  );
   await laptop.ok('deploy --var TAG --include dist');
   expect(await read('api', '/version')).toBe('two');
   await laptop.ok('rollback');

@@ -22,7 +22,6 @@ import { imagesToRemove } from '../project-images.ts';
 import { checkProjectName } from '../project-name.ts';
 import { sha256Hex } from '../../../base/sha256.ts';
 import type { RecordTable } from '../../../manager/records.ts';
-import { isRescueCopy } from '../../../cluster/decide/locations/set-aside.ts';
 
 /** The settings that are stored under the name of an application. */
 export const settingRecords: Readonly<Record<string, Collection<unknown>>> = {
@@ -60,7 +59,7 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
         .map(String),
       runs: (queries.record(runRecords, project)?.value ?? []).map((one) => String(one.number)),
     }),
-    ...listed(!isRescueCopy(queries.view(), project), {
+    ...listed(true, {
       volumes,
       paths: queries
         .all('node')

@@ -22,7 +22,6 @@ import {
   variablesDigestOf,
   volumesOf,
 } from './belongings.ts';
-import { isRescueCopy } from '../../../cluster/decide/locations/set-aside.ts';
 
 /** Removes an application with all that it has left. Its settings go last, so a removal that fails loses none. */
 export async function* removeWhole(
@@ -33,7 +32,6 @@ export async function* removeWhole(
   const { queries, records, clock } = context;
   await belongingsOf(context, project);
   checkRemoval(context, project);
-  const isRescue = isRescueCopy(queries.view(), project);
   const volumes = volumesOf(queries, project);
   const earlier = queries.record(removalRecords, project)?.value.copies ?? [];
   const copies = [...new Set([...earlier, ...copiesOf(queries, project)])];
@@ -55,8 +53,7 @@ export async function* removeWhole(
   await removeOldImages({ ...context, manager: context }, project);
   await records.edit((table) => {
     // The kept data only opens with production's passwords and keys.
-    if (isRescue) removeVariables(table, project, ['production']);
-    else keepVariables(table, project);
+    keepVariables(table, project);
     forgetRuns(table, project);
     for (const one of [...Object.values(settingRecords), lostDataRecords]) table.remove(one, project);
     table.remove(silenceRecords, silenceKey({ type: 'application', name: project }));

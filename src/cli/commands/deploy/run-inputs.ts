@@ -37,7 +37,7 @@ export function includedPaths(
 /** What a dry run says about the inputs. */
 export function inputLines({ variables = {}, pull, noCache }: RunInputs = {}): string[] {
   return [
-    ...Object.entries(variables).map(([name, value]) => `Would give this version ${name}=${value}`),
+    ...Object.keys(variables).map((name) => `Would give this version the variable ${name}`),
     ...(pull === true ? ['Would pull newer images and base images, except for added databases'] : []),
     ...(noCache === true ? ['Would build without the cache'] : []),
   ];

@@ -4,7 +4,7 @@ import { supports } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
-import { allOf, get, type View, volumesOfProject, servicesOfProject } from '../../state/view.ts';
+import { allOf, get, type View, volumesOfProject } from '../../state/view.ts';
 import type { DownOptions } from '../commands.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { standbyNamed, standbysOf } from '../standby/groups.ts';
@@ -32,25 +32,10 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
   );
 }
 
-/** Whether an application only repeats a backup: it is an isolated copy without a compose file or a schedule. */
-export function isRescueCopy(view: View, projectName: string): boolean {
-  const copy = recordOf(view, copyRecords, projectName)?.value;
-  return (
-    copy?.isIsolated === true &&
-    copy.hasOwnFile !== true &&
-    // The record outlasts its copy.
-    servicesOfProject(view, projectName).length + volumesOfProject(view, projectName).length > 0 &&
-    applicationScheduleOf(view, projectName) === undefined &&
-    volumesOfProject(view, projectName).every(({ name }) => backupScheduleOf(view, name) === undefined)
-  );
-}
-
-/** `app rm` keeps all the data of an application, unless that is a rescue copy. */
+/** `app rm` keeps all the data of an application. */
 function isBeingRemoved(view: View, projectName: string | null): boolean {
   const removal = recordOf(view, removalRecords, projectName ?? '')?.value;
-  return (
-    removal !== undefined && removal.untilMs === undefined && !isRescueCopy(view, projectName ?? '')
-  );
+  return removal !== undefined && removal.untilMs === undefined;
 }
 
 /** The records to store with these changes. A node renames a removed volume to such a record, and deletes nothing. */
