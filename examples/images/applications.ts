@@ -193,6 +193,7 @@ async function finishMariadb(root: string): Promise<void> {
     'mariadb-check',
     'mariadb-upgrade',
     'my_print_defaults',
+    'resolveip',
   ];
   await run('find', [
     join(root, 'usr/bin'),

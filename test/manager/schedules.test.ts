@@ -179,7 +179,7 @@ describe('scheduled backups', () => {
   async function scheduled(...names: string[]) {
     const { store, schedules } = leader();
     const calls = [];
-    const perform = (name, _, signal) => {
+    const perform = ({ name }, signal) => {
       const call = { name, signal, timeMs: clock.nowMs(), ...Promise.withResolvers<string>() };
       signal.addEventListener('abort', () => call.reject(signal.reason));
       calls.push(call);

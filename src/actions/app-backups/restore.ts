@@ -451,7 +451,9 @@ async function loadDump(
     command: load,
     container,
   }).catch((error: unknown) => {
-    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || error.hint !== undefined) throw error;
+    // Only the dump of a backup can be read with another command.
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || error.hint !== undefined || part.snapshot === '')
+      throw error;
     throw backupFailure(
       error.message,
       `to read the dump with another command, add: --load '${part.name}=COMMAND'`,

@@ -5,7 +5,13 @@ import { closeRootfs, openDirInside, openRootfs } from '../../os/rootfs.ts';
 import { listDirSync, statFileSync } from '../../os/sync-files.ts';
 import { copyUp, moveFill } from './copy-up.ts';
 import { fillMounted } from './fill-mounted.ts';
-import { type ImageDir, noteOwner, takeImageOwner, type VolumeDir } from './image-owner.ts';
+import {
+  forceImageOwner,
+  type ImageDir,
+  noteOwner,
+  takeImageOwner,
+  type VolumeDir,
+} from './image-owner.ts';
 import type { VolumeMount } from './mount-options.ts';
 
 export type Filling = {
@@ -29,10 +35,10 @@ export async function fillVolume(filling: Filling): Promise<void> {
   if (mount !== null || isShared) takeImageOwner(data, image, { mayReplace: !isReader });
   if (mount !== null) return fillIfUnused(filling, { data: data.path, note: join(dir, 'filling') });
   if (listDirSync(data.path).length > 0) return;
-  // NOTE: the directory can only be replaced if no other container may have mounted it.
-  const isCopied = await copyUp(image, { dir, to: join(dir, isShared ? '_data.fill' : '_data') });
-  if (isShared) await moveFill(join(dir, '_data.fill'), data.path);
-  else if (isCopied) noteOwner(data, { isFromImage: true });
+  if (!isShared) forceImageOwner(data, image);
+  // NOTE: the directory itself stays. Another container may have mounted it, and a restore knows it by its inode.
+  await copyUp(image, { dir, to: join(dir, '_data.fill') });
+  await moveFill(join(dir, '_data.fill'), data.path);
 }
 
 /** The same for a subpath, which is mounted at `pinAt`. The rest of the volume doesn't change. */

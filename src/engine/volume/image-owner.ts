@@ -56,6 +56,22 @@ export function takeImageOwner(
   }
 }
 
+/** The same for an empty volume that only one container mounts, whatever owner it has now. */
+export function forceImageOwner(dir: VolumeDir, { root, target }: ImageDir): void {
+  const source = openDirInside(root, target);
+  if (source === null) return;
+  try {
+    const path = `/proc/self/fd/${source}/.`;
+    const wanted = ownerAndMode(path);
+    if (wanted === null) return;
+    copyXattrs(path, dir.path);
+    ifSupported(() => setOwnerAndMode(dir.path, wanted, wanted.mode));
+    noteOwner(dir, { isFromImage: true });
+  } finally {
+    closeFd(source);
+  }
+}
+
 /** Notes the present owner and mode as not set by a container. */
 export function noteOwner(dir: VolumeDir, { isFromImage }: { readonly isFromImage: boolean }): void {
   const now = ownerAndMode(`${dir.path}/.`);

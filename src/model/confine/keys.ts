@@ -211,6 +211,7 @@ const lifecycle: readonly Verdict[] = [
     'x-canary',
     'x-generate',
     'x-keep-data',
+    'x-renew-bases',
     'x-settings-of',
     'x-public',
   ),

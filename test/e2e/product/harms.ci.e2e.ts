@@ -89,6 +89,11 @@ test('a restore keeps the new password and domain, and the next deployment keeps
   expect(await rows()).toBe('5');
 }, 240_000);
 
+test('a dump that fails to load leaves the rows in service', async () => {
+  expect((await world.run('backup restore -p shop --load false'.split(' '))).code).toBe(1);
+  await expect.poll(() => rows(), { timeout: 60_000, interval: 1_000 }).toBe('5');
+}, 120_000);
+
 test('at a terminal, Ctrl-C cancels a restore while it names its target', async () => {
   const line = `exec ${join(home, 'bin/flotilla')} backup restore -p shop`;
   const child = spawn('script', ['-qec', line, '/dev/null'], { env: world.env });
