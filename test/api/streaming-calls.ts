@@ -137,6 +137,11 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   'POST /projects/{project}/rm': [{ project, body: {} }, done],
   'POST /projects/{project}/down': [{ project, body: {} }, done],
   'DELETE /projects/{project}/belongings': [{ project: 'unknown' }, /CLUSTER_PROJECT_NOT_FOUND/],
+  'POST /projects/{project}/database/upgrade': [
+    { project: 'unknown', body: {} },
+    /CLUSTER_PROJECT_NOT_FOUND/,
+  ],
+  'POST /projects/{project}/database/reset': [{ project: 'unknown' }, /CLUSTER_PROJECT_NOT_FOUND/],
   'POST /builds/contexts': [(earlier) => ({ body: [earlier(archive)] }), /"id"/],
   'POST /builds': [{ body: orderOf({}) }, /sha256:/],
   'POST /builds/dialogue': [{ body: [{ kind: 'order', order: orderOf({}) }] }, /sha256:/],
