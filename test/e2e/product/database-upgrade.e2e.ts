@@ -157,7 +157,7 @@ test("the guide's commands for MariaDB keep the rows, and change the password", 
     .match(/^ {4}.*/gm)
     .join('\n')
     .replaceAll('flotilla exec', `${home}/bin/flotilla exec -p blog`);
-  const env = { ...world.env, HOME: world.project({}), DB_PASSWORD: 'second-one' };
+  const env = { ...world.env, DB_PASSWORD: 'second-one' };
   expect(execFileSync('sh', ['-ec', script], { env, encoding: 'utf8' })).toContain('posts');
   await ok('env set blog DB_PASSWORD=wrong-one DB_ROOT_PASSWORD=wrong-one');
   expect((await run('env apply blog')).stderr).toContain('locks its backups out');
