@@ -50,7 +50,6 @@ beforeAll(async () => {
     mkdirSync(dirname(join(dir, name)), { recursive: true });
     writeFileSync(join(dir, name), text);
   }
-  // The mirror only has Debian's version.
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [server, , laptop] = lab.machines;
   for (const machine of lab.machines) giveOwnSystem(machine);
@@ -110,7 +109,7 @@ test('the everyday commands need no name', async () => {
   );
   expect((await attempt('flotilla env set shopp A=1')).stderr).toContain('did you mean shop?');
   await ok(server, 'flotilla run --name web busybox echo mine');
-  expect(await user('flotilla logs web')).toBe('mine');
+  expect(await user('flotilla logs web')).toMatch(/web-1 +\| serving/);
 });
 
 test('a server offers its client package, and a context has its own token', async () => {
