@@ -33,3 +33,8 @@ export async function syncDir(): Promise<void> {}
 export { renamePath as moveTree, renamePath as renameDurable, syncDir as syncTree };
 export * from '../../../src/os/packed-files.ts';
 export { freeBytes } from '../memory-files.ts';
+
+/** Only `database upgrade` writes such a file, and no story has that command. */
+export function openGrowing(): never {
+  throw new Error('the simulation lacks growing files');
+}
