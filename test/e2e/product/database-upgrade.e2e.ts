@@ -159,10 +159,9 @@ test("the guide's commands for MariaDB keep the rows, and change the password", 
     .replaceAll('flotilla exec', `${home}/bin/flotilla exec -p blog`);
   const env = { ...world.env, DB_PASSWORD: 'second-one' };
   expect(execFileSync('sh', ['-ec', script], { env, encoding: 'utf8' })).toContain('posts');
-  await ok('env set blog DB_PASSWORD=wrong-one DB_ROOT_PASSWORD=wrong-one');
+  await ok('env set blog DB_PASSWORD=second-one DB_ROOT_PASSWORD=wrong-one');
   expect((await run('env apply blog')).stderr).toContain('locks its backups out');
   await ok('env set blog --from-revision 1 DB_ROOT_PASSWORD');
-  await ok('env set blog DB_PASSWORD=second-one');
   await ok('env apply blog');
   expect(await mariadb('select i from posts')).toBe('7');
 });
