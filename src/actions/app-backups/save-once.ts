@@ -10,7 +10,7 @@ export type SaveOnce = (stream: {
   readonly read: () => Pipe['input'];
 }) => Promise<string>;
 
-/** For one backup. With `isSharing`, it refers to the snapshots of earlier backups instead of reading the same again. */
+/** For one backup. With `isSharing`, it reuses earlier snapshots instead of reading the same data again. */
 export function savingOnce(
   archive: Archive,
   { tags, isSharing }: { readonly tags: readonly string[]; readonly isSharing: boolean },

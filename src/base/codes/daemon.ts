@@ -46,7 +46,8 @@ export const daemonCodes = {
   DAEMON_GIT_PAUSED: 'The repository is paused, so a push starts no run.',
   DAEMON_GIT_NOT_FOUND: 'No repository deploys this application, or it has no such run.',
   DAEMON_GIT_FAILED:
-    "A repository can't be fetched, its webhooks can't be received, or the run of a push or of `flotilla deploy` has failed.",
+    "A repository can't be fetched, its webhooks can't be received, " +
+    'or the run of a push or of `flotilla deploy` has failed.',
   DAEMON_UPLOAD_FAILED:
     'The files of `flotilla deploy` have not arrived whole, so nothing was deployed.',
   DAEMON_GIT_TEST_FAILED: 'The test service of a commit has not exited with 0, so nothing was deployed.',

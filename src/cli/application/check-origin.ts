@@ -45,7 +45,7 @@ export async function checkOrigin(
   return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
 }
 
-/** Warns before any other change from such a checkout. It goes on, because settings may have a repository of their own. */
+/** Only warns of other changes from such a checkout, because settings may have their own repository. */
 export async function warnOfOtherOrigin(
   context: CliContext,
   target: Target,

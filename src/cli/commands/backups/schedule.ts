@@ -115,7 +115,8 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     await context.err.write(`Changed the existing schedule of the application ${source.name}.\n`);
   if (plan.everyMs !== undefined)
     await context.err.write(
-      `It makes a backup ${frequencyText(frequencyFor(plan.everyMs, []))}. Its daily checks run at ${scheduleText(plan)}.\n`,
+      `It makes a backup ${frequencyText(frequencyFor(plan.everyMs, []))}. ` +
+        `Its daily checks run at ${scheduleText(plan)}.\n`,
     );
   else if (cron === undefined)
     await context.err.write(

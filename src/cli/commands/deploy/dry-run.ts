@@ -77,7 +77,9 @@ async function planLines(
       `There is no plan, because ${project} runs from other compose files than ${names.join(', ')}.`,
     ];
   const files = running.files.map(({ path }, index) => ({ path, text: own[index]?.text ?? '' }));
-  const heading = `The plan for ${names.join(', ')}, if images, variables, the override file and other files stay as they are:`;
+  const heading =
+    `The plan for ${names.join(', ')}, ` +
+    'if images, variables, the override file and other files stay as they are:';
   let [plan, findings] = ['', [] as string[]];
   try {
     for await (const event of client.events(deploySource, { project, body: { files, mode: 'plan' } }))
