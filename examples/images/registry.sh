@@ -22,7 +22,12 @@ answers() {  # a registry responds on the port
     [[ $line == *" 200 "* ]]' bash "$1" 2>/dev/null
 }
 
-url() { is_ours && answers "$(cat "$port_file")" && echo "http://127.0.0.1:$(cat "$port_file")"; }
+url() {  # an isolated test can't see the pid, and names the registry that `again` has started for it
+  local port
+  port=$(cat "$port_file" 2>/dev/null) || return 1
+  is_ours || [ "${FLOTILLA_TEST_MIRROR:-}" = "http://127.0.0.1:$port" ] || return 1
+  answers "$port" && echo "http://127.0.0.1:$port"
+}
 
 is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
