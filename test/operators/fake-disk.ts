@@ -90,3 +90,8 @@ export async function* readPieces(): AsyncGenerator<Uint8Array> {}
 
 export { ensureDir as writeFileDurable, renamePath as renameDurable, syncDir as syncTree };
 export { freeBytes, readTextIfThere } from './memory-files.ts';
+
+/** Only `database upgrade` writes such a file, and no operator has that command. */
+export function openGrowing(): never {
+  throw new Error('the simulation lacks growing files');
+}
