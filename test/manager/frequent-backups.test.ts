@@ -16,18 +16,32 @@ import { seededRandom } from '../fakes/seeded-random.ts';
 const source = { kind: 'application', name: 'shop', repository: {} };
 const plan = { cron: '0 0 29 2 *', keep: 7, everyMs: 300_000, source };
 
+/** The application `shop`, whose service `first` runs, and is awaited with this condition. */
+function worldWithFirstService(condition) {
+  const world = new World();
+  world.up(
+    deployment({
+      first: service(),
+      web: service({ depends_on: { first: { condition, required: true } } }),
+    }),
+  );
+  world.settle();
+  return world;
+}
+
 /** A leader with the schedule `shop`. `minutes`: when its frequent runs have begun. */
-async function lead(work) {
+async function lead(work, world = new World()) {
   const clock = new ManualClock();
-  const store = memoryStore({ nowMs: clock.nowMs, view: new World().view });
+  const store = memoryStore({ nowMs: clock.nowMs, view: world.view });
   const planner = new Planner({ store, clock, random: seededRandom(1), log: silentLog });
   const parts = { store, clock, log: silentLog, records: createRecords(store, planner) };
   const backups = createBackups(parts);
   const [beganMs, minutes] = [clock.nowMs(), []];
-  const controllers = backups.controllers(async ({ trigger, onStart }) => {
+  const controllers = backups.controllers(async ({ name, trigger, onSaved }) => {
     if (trigger === 'interval') minutes.push(Math.floor((clock.nowMs() - beganMs) / 60_000));
-    onStart?.();
-    await work({ trigger, clock, count: minutes.length });
+    const startedMs = clock.nowMs();
+    await work({ name, trigger, clock, count: minutes.length });
+    onSaved?.(clock.nowMs() - startedMs);
     return 'saved';
   });
   onTestFinished(runDuties(parts, [{ isNeeded: () => true, load: async () => controllers }]));
@@ -57,6 +71,32 @@ test('frequent runs wait neither for another schedule nor for their own rehearsa
   await pass(10);
   expect(minutes).toEqual([0, 5, 10, 15]);
 });
+
+test('the history outlasts --reset every, without the run that this cancels', async () => {
+  const { backups, pass } = await lead(({ clock, count }) => count === 3 && clock.sleep(1e8));
+  await pass(11);
+  const { everyMs: _, ...nightly } = plan;
+  await backups.put('shop', nightly);
+  await pass(1);
+  expect(backups.list()[0].runs.map((one) => one.state)).toEqual(['succeeded', 'succeeded']);
+});
+
+test.for([
+  ['service_completed_successfully', 'succeeded'],
+  ['service_started', 'waiting'],
+])(
+  'only a run that waits for a migration lets other schedules go ahead: %s',
+  async ([condition, state]) => {
+    const { backups, pass } = await lead(
+      ({ name, clock }) => name === 'shop' && clock.sleep(1e8),
+      worldWithFirstService(condition),
+    );
+    await backups.put('other', { cron: plan.cron, keep: 7, source: { ...source, name: 'blog' } });
+    for (const name of ['shop', 'other']) await backups.run(name);
+    await pass(1);
+    expect(backups.list().find((one) => one.name === 'other').runs[0].state).toBe(state);
+  },
+);
 
 test('slow runs stretch the interval until a run is quick again', async () => {
   const { minutes, pass, frequency } = await lead(
@@ -93,14 +133,7 @@ test.for([
   ['service_completed_successfully', true],
   ['service_started', false],
 ])('a running service that another awaits with %s is a migration: %s', ([condition, expected]) => {
-  const world = new World();
-  const given = deployment({
-    first: service(),
-    web: service({ depends_on: { first: { condition, required: true } } }),
-  });
-  world.up(given);
-  world.settle();
-  expect(isMigrationRunning(world.view, given.project.name)).toBe(expected);
+  expect(isMigrationRunning(worldWithFirstService(condition).view, 'shop')).toBe(expected);
 });
 
 test.for([

@@ -1,6 +1,6 @@
 import { lockData, rivalsOf } from '../../src/manager/data-lock.ts';
 import { importRecords } from '../../src/model/backups/docker-import.ts';
-import { restoreRecords } from '../../src/model/backups/records.ts';
+import { restoreRecords, upkeepRecords } from '../../src/model/backups/records.ts';
 import { type DataOperation, meetingOf, operationTexts } from '../../src/model/data/operations.ts';
 import { repository } from './fake-restic.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
@@ -50,6 +50,14 @@ export const meetingCases = Object.fromEntries([
     ]),
   ),
   ['the removal of old backups waits for a restore', { hasStandby: false, step: removeDuringRestore }],
+  [
+    'the removal of old backups gives up behind a backup that hangs',
+    { hasStandby: false, step: removeDuringHang },
+  ],
+  [
+    'thinning waits for the run of another frequent schedule',
+    { hasStandby: false, step: thinDuringBackup },
+  ],
   ['a backup begins again after a deployment', { hasStandby: false, step: deployDuringBackup }],
   ['a restore cancels a real backup', { hasStandby: false, step: restoreDuringBackup }],
 ]);
@@ -110,13 +118,41 @@ async function meetDead(operator: Operator, first: string, name: string): Promis
   await flotilla(operator, 'compose -p app start');
 }
 
+function holdRepository(operator: Operator, operation: DataOperation) {
+  const parts = partsOf(operator);
+  const place = applicationScheduleOf(parts.queries.view(), 'app').source.repository.RESTIC_REPOSITORY;
+  return lockData(parts, { operation, subject: `repository ${place}` });
+}
+
+async function removeDuringHang(operator: Operator): Promise<void> {
+  await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --application app --init");
+  using _lock = await holdRepository(operator, 'writing');
+  await flotilla(operator, 'backup run all', { interruptMs: heldMs });
+  await operator.world.pass(6 * 60_000);
+  const [{ state, message }] = (await partsOf(operator).schedules.backups()).list()[0].runs;
+  if (state !== 'succeeded' || !message.includes('keeps the repository busy'))
+    operator.world.fail('backup', `the run is ${state}: ${message}`);
+  await flotilla(operator, 'backup rm all');
+}
+
+async function thinDuringBackup(operator: Operator): Promise<void> {
+  const { world } = operator;
+  await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --application app --init");
+  using lock = await holdRepository(operator, 'writing');
+  await flotilla(operator, 'backup schedule all --every 5m');
+  await world.pass(2 * heldMs);
+  lock[Symbol.dispose]();
+  await world.pass(heldMs);
+  if (partsOf(operator).queries.record(upkeepRecords, 'all')?.value.thinnedMs === undefined)
+    world.fail('backup', 'the backups were not thinned');
+  await flotilla(operator, 'backup rm all');
+}
+
 async function removeDuringRestore(operator: Operator): Promise<void> {
   const { world } = operator;
   await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --keep 1 --application app --init");
   await flotilla(operator, 'backup run all');
-  const parts = partsOf(operator);
-  const place = applicationScheduleOf(parts.queries.view(), 'app').source.repository.RESTIC_REPOSITORY;
-  using lock = await lockData(parts, { operation: 'reading', subject: `repository ${place}` });
+  using lock = await holdRepository(operator, 'reading');
   await flotilla(operator, 'backup run all', { interruptMs: heldMs });
   if (repository.removed.length > 0) world.fail('backup', 'a backup was removed while it was read');
   lock[Symbol.dispose]();

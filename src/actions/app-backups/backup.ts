@@ -7,6 +7,7 @@ import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
 import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import type { Queries } from '../../manager/queries.ts';
+import type { BackupRun } from '../../manager/schedules/backup-run.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
@@ -48,7 +49,7 @@ type Wanted = ValueOf<typeof backUpProject.body.shape> & {
   readonly user?: Principal | undefined;
   /** For a run of a schedule with `--every`. Only the daily one saves the images anew, and prunes. */
   readonly frequent?:
-    | { readonly isDaily: boolean; readonly onStart?: (() => void) | undefined }
+    | { readonly isDaily: boolean; readonly everyMs: number; readonly onSaved: BackupRun['onSaved'] }
     | undefined;
 };
 type Piece = ApplicationData['pieces'][number];
@@ -67,8 +68,11 @@ type Made = {
 
 const attemptsMax = 3;
 
-/** `compose backup`. Returns the snapshot with its size, as a text. */
-export async function backUpApplication(command: Command, wanted: Wanted): Promise<string> {
+/** `compose backup`. Returns the snapshot's ID, and a text with its size. */
+export async function backUpApplication(
+  command: Command,
+  wanted: Wanted,
+): Promise<Pick<Made, 'id' | 'text'>> {
   const { project, series, frequent } = wanted;
   const { variables, id, text, missing } = await (frequent === undefined
     ? saveOneRevision(command, wanted)
@@ -77,7 +81,7 @@ export async function backUpApplication(command: Command, wanted: Wanted): Promi
     const archive = archiveOf(command, { project, given: variables, user: wanted.user });
     await tidyBackups(command, { archive, series, frequent, newestId: id });
   }
-  if (missing.length === 0) return text;
+  if (missing.length === 0) return { id, text };
   throw new AppError({
     code: 'DAEMON_NODE_UNREACHABLE',
     message: `the backup was saved as snapshot ${text}, but lacks ${missing.join('; ')}`,
@@ -110,7 +114,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<Made> {
   using locks = new DisposableStack();
   const { archive, data, missing } = await openFor(command, wanted, locks);
   const beganMs = context.clock.nowMs();
-  frequent?.onStart?.();
+  const startedMs = context.clock.monotonicMs();
   const id = randomHexId(context.random).slice(0, 16);
   const tags = tagsOf({ application: project, installation: archive.installation, set: id });
   const saveOnce = savingOnce(archive, { tags, isSharing: frequent?.isDaily === false });
@@ -179,6 +183,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<Made> {
     [...saved.map(([, one]) => one), ...replicaOrigins(data.pieces)],
     { ...command.findings(), beganMs, content: contentOf([...survey.pieces, ...survey.absent], images) },
   );
+  frequent?.onSaved?.(context.clock.monotonicMs() - startedMs);
   return { variables: archive.variables, id: snapshot.id, text, missing };
 }
 

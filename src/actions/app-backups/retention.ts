@@ -4,7 +4,7 @@ import type { SizedPart } from '../../model/backups/retention.ts';
 import { factOf, type SnapshotFacts } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import { forget, type Snapshot, prune } from '../../os/programs/restic.ts';
-import { type Command, repositoryClaim } from '../data-steps/command.ts';
+import type { Command } from '../data-steps/command.ts';
 import {
   asRemovalFailure,
   contentOf,
@@ -14,14 +14,13 @@ import {
   tidySeries,
 } from '../data-steps/old-snapshots.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
-import { isFree } from '../../manager/data-lock.ts';
 import { upkeepRecords } from '../../model/backups/records.ts';
 import { listOf, parseJsonText } from '../../base/shape.ts';
 
 type Wanted = {
   readonly archive: Archive;
   readonly series: Run['series'];
-  readonly frequent: { readonly isDaily: boolean } | undefined;
+  readonly frequent: { readonly isDaily: boolean; readonly everyMs: number } | undefined;
   readonly newestId: string;
 };
 
@@ -29,23 +28,21 @@ const thinEveryMs = 60 * 60_000;
 /** A tag has to fit into an argument of restic, and each listing reads it. */
 const tagLengthMax = 8_000;
 
-/** Removes old backups after a run. Between its daily runs, a frequent schedule does that hourly, and never waits. */
+/** Removes old backups after a run. Between its daily runs, a frequent schedule does that hourly. */
 export async function tidyBackups(command: Command, wanted: Wanted): Promise<void> {
   const { context } = command;
   const { archive, series, frequent } = wanted;
   const nowMs = context.clock.nowMs();
-  if (frequent?.isDaily === false) {
-    const { thinnedMs = 0 } = context.queries.record(upkeepRecords, series.name)?.value ?? {};
-    if (
-      Math.abs(nowMs - thinnedMs) < thinEveryMs ||
-      !isFree(context, repositoryClaim('removal', archive.variables))
-    )
-      return;
-  }
-  await tidySeries(command, { ...series, repository: archive.variables }, () =>
-    removeOld(command, wanted),
+  const { thinnedMs = 0 } = context.queries.record(upkeepRecords, series.name)?.value ?? {};
+  if (frequent?.isDaily === false && Math.abs(nowMs - thinnedMs) < thinEveryMs) return;
+  // Another schedule may always be at work at this moment. Half an interval outlasts its run, and delays no backup.
+  const briefWaitMs = frequent?.isDaily === false ? frequent.everyMs / 2 : undefined;
+  const isDone = await tidySeries(
+    command,
+    { ...series, repository: archive.variables, briefWaitMs },
+    () => removeOld(command, wanted),
   );
-  if (frequent !== undefined)
+  if (isDone && frequent !== undefined)
     await (await context.schedules.backups()).noteUpkeep(series.name, { thinnedMs: nowMs });
 }
 

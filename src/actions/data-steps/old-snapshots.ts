@@ -1,4 +1,5 @@
 import { isAppError } from '../../base/app-error.ts';
+import { timeout } from '../../base/clock.ts';
 import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
@@ -106,23 +107,42 @@ export function asRemovalFailure(error: unknown): Tidied {
   return { removalFailure: error.message };
 }
 
-/** Stores what `tidy` finds. The new backup counts even if no old one can be removed. */
+/** How long a removal waits for the backups and restores in its repository. Other schedules wait behind it. */
+const removalWaitMs = 5 * 60_000;
+
+type Tidying = Run['series'] & {
+  readonly repository: Repository['variables'];
+  /** For a removal that the next run repeats soon: it only waits this long, and a busy repository is no failure. */
+  readonly briefWaitMs?: number | undefined;
+};
+
+/**
+ * Stores what `tidy` finds. The new backup counts even if no old one can be removed.
+ * Out: false if the repository has stayed busy.
+ */
 export async function tidySeries(
   { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
-  { name, repository }: Run['series'] & { readonly repository: Repository['variables'] },
+  { name, repository, briefWaitMs }: Tidying,
   tidy: () => Promise<Tidied>,
-): Promise<void> {
-  using _lock = await lockRepository({ context, signal, report }, 'removal', repository);
-  const { losses, removalFailure } = await tidy().catch(asRemovalFailure);
+): Promise<boolean> {
+  using late = timeout(context.clock, briefWaitMs ?? removalWaitMs);
+  const waiting = { context, report, signal: AbortSignal.any([signal, late]) };
+  using lock = await lockRepository(waiting, 'removal', repository).catch((error: unknown) =>
+    late.aborted ? null : Promise.reject(error),
+  );
+  if (lock === null && briefWaitMs !== undefined) return false;
+  const { losses, removalFailure }: Tidied =
+    lock === null
+      ? { removalFailure: 'another backup or a restore keeps the repository busy' }
+      : await tidy().catch(asRemovalFailure);
   signal.throwIfAborted();
   const backups = await context.schedules.backups();
   if (losses !== undefined) await backups.noteLosses(name, losses);
   await backups.noteUpkeep(name, { removalFailure });
+  const advice = lock === null ? '' : ' (for an append-only repository, use --keep all)';
   if (removalFailure !== undefined)
-    warn(
-      { report },
-      `old backups could not be removed (for an append-only repository, use --keep all): ${removalFailure}`,
-    );
+    warn({ report }, `old backups could not be removed${advice}: ${removalFailure}`);
+  return lock !== null;
 }
 
 /** What the tags of a snapshot say about its content. */

@@ -42,7 +42,9 @@ export async function performBackup(
     plan: { source, keep, everyMs, skipsReadBack = false, skipsWeekly = false },
   } = run;
   const frequent =
-    everyMs === undefined ? undefined : { isDaily: isDailyRun(context, run), onStart: run.onStart };
+    everyMs === undefined
+      ? undefined
+      : { isDaily: isDailyRun(context, run), everyMs, onSaved: run.onSaved };
   if (frequent?.isDaily === true)
     await (await schedules.backups()).noteUpkeep(name, { dailyMs: undefined });
   const notes: string[] = [];
@@ -75,9 +77,10 @@ export async function performBackup(
     made = `${snapshot} (${humanSize(sizeBytes)})`;
   } else {
     const { kind, name: subject, ...given } = source;
-    made = await (kind === 'volume'
-      ? backUp(command, subject, { ...given, series })
-      : backUpApplication(command, { ...given, series, frequent, project: subject }));
+    made =
+      kind === 'volume'
+        ? await backUp(command, subject, { ...given, series })
+        : (await backUpApplication(command, { ...given, series, frequent, project: subject })).text;
   }
   if (frequent?.isDaily === false) {
     if (run.trigger === 'manual') warn('the daily checks have passed within the last day');

@@ -8,8 +8,8 @@ export type BackupRun = {
   readonly name: string;
   readonly plan: BackupPlan;
   readonly trigger: Run['trigger'] | 'interval';
-  /** Called when a frequent backup no longer waits for other operations. */
-  readonly onStart?: () => void;
+  /** Gets the time of a frequent backup, without its waits for other operations and its removal of old backups. */
+  readonly onSaved?: ((costMs: number) => void) | undefined;
 };
 
 /** Makes one backup, and removes old ones. Out: what it has made. */

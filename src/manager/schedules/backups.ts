@@ -35,7 +35,7 @@ import {
   withoutSecrets,
 } from './backup-run.ts';
 import { frequentBackups } from './frequent-backups.ts';
-import { allRunsOf, nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
+import { allRunsOf, isMigrationRunning, nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
 
 export type Backups = {
   readonly controllers: (perform: PerformBackup) => Controller[];
@@ -92,10 +92,19 @@ export function createBackups(parts: ScheduleParts): Backups {
           known !== undefined &&
           known.pausedMs === undefined &&
           scheduleText(known.plan) === scheduleText(plan);
+        const frequent =
+          plan.everyMs === undefined ? recordOf(view, frequentRecords, name)?.value : undefined;
+        // The frequent runs join the history, apart from an open one, which this cancels.
+        const runs =
+          frequent === undefined
+            ? (known?.runs ?? [])
+            : keptRuns(
+                allRunsOf(view, name).filter((one) => !isOpen(one) || !frequent.runs.includes(one)),
+              );
         const record = {
           plan,
           markMs: isSameTime ? known.markMs : clock.nowMs(),
-          runs: known?.runs ?? [],
+          runs,
           ...(known?.pausedMs !== undefined && { pausedMs: known.pausedMs }),
           ...(isSameTime && known.retry !== undefined && { retry: known.retry }),
         };
@@ -106,10 +115,7 @@ export function createBackups(parts: ScheduleParts): Backups {
           known?.plan.skipsReadBack !== true &&
           recordOf(view, upkeepRecords, name) !== null;
         const excused = isExcused ? [removeRecord(upkeepRecords, name)] : [];
-        const ended =
-          plan.everyMs === undefined && recordOf(view, frequentRecords, name) !== null
-            ? [removeRecord(frequentRecords, name)]
-            : [];
+        const ended = frequent === undefined ? [] : [removeRecord(frequentRecords, name)];
         return {
           changes: [putRecord(backupRecords, name, record), ...excused, ...ended],
           result: undefined,
@@ -225,13 +231,15 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
   return {
     name: 'backups',
     deadlineMs: backupMsMax,
-    concerns: ({ events }) => changesCollection(events, backupRecords),
+    // While a run is queued, the beginning of a migration may make room for it.
+    concerns: ({ events }) =>
+      changesCollection(events, backupRecords) || openRuns(parts.store.view()).length > 1,
     due: openRuns,
     // Backups and rehearsals take turns, to spare the machines. But a frequent schedule makes a backup at any time.
     hasRoom: ({ name, plan, run }, running) =>
       plan.everyMs !== undefined && run.trigger === 'manual'
         ? running.every((one) => one.name !== name)
-        : running.length === 0,
+        : running.every((one) => one.name !== name && isGivingWay(parts.store.view(), one)),
     run: async (due, signal) => {
       const { name, plan, run } = due;
       if (run.state === 'running')
@@ -260,6 +268,11 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
       return end(due, { state: 'failed', message }, !isFinal);
     },
   };
+}
+
+/** Whether a run waits for a migration, which may never end. Other schedules go ahead meanwhile. */
+function isGivingWay(view: View, { plan: { everyMs, source } }: DueRun): boolean {
+  return everyMs !== undefined && source.kind === 'application' && isMigrationRunning(view, source.name);
 }
 
 function openRuns(view: View): DueRun[] {

@@ -54,18 +54,15 @@ async function runOnce(
     state: 'running',
   };
   await update(parts, name, (now) => ({ ...now, runs: keptRuns([run, ...now.runs.map(asEnded)]) }));
-  let beganMs: number | undefined;
-  const onStart = (): void => void (beganMs = clock.monotonicMs());
-  const [state, text] = await perform({ name, plan, trigger: 'interval', onStart }, signal).then(
+  const cost: number[] = [];
+  const onSaved = (costMs: number): void => void cost.push(Math.round(costMs));
+  const [state, text] = await perform({ name, plan, trigger: 'interval', onSaved }, signal).then(
     (made) => ['succeeded', made] as const,
     (error: unknown) => ['failed', messageOf(error)] as const,
   );
   const message = withoutSecrets(store.view(), plan, text).slice(0, messageLengthMax);
   if (state === 'failed') log.warn('manager.backup-failed', { schedule: name, error: message });
   const ended: Run = { ...run, state, message, endedMs: clock.nowMs() };
-  // An outage of the storage must not stretch the interval after it.
-  const cost =
-    beganMs === undefined || state === 'failed' ? [] : [Math.round(clock.monotonicMs() - beganMs)];
   await update(parts, name, ({ runs, costsMs }) => ({
     runs: runs.map((one) => (one.id === run.id ? ended : one)),
     costsMs: [...cost, ...costsMs].slice(0, costsMax),
