@@ -288,10 +288,16 @@ export const announceShutdown = operation({
   summary:
     "Say that the calling node's machine is shutting down, so that its containers move. With `isStopping`, those " +
     'that remain leave the rotation. `dnsTtlMs`: for how long DNS may still send visitors to the node. ' +
-    'With `hasStoppedWriters`, its data gets last standby copies. `copyingCount`: how many of these are still to come',
+    'With `hasStoppedWriters`, its data gets last standby copies. `copyingCount`: how many of these are still to come. ' +
+    "`uncopiedCount`: how many can't be made",
   body: message(object({ isStopping: flag, hasStoppedWriters: optional(flag) })),
   response: message(
-    object({ movingCount: integer, dnsTtlMs: optional(integer), copyingCount: optional(integer) }),
+    object({
+      movingCount: integer,
+      dnsTtlMs: optional(integer),
+      copyingCount: optional(integer),
+      uncopiedCount: optional(integer),
+    }),
   ),
 });
 

@@ -67,17 +67,17 @@ export async function handOverData(parts: Parts): Promise<void> {
   if (writers.length === 0) return;
   await agent.releaseContainers();
   const projects = writers.map((one) => one.projectName);
-  if (!(await stops.stopAll(writers.map((one) => one.containerId))))
-    log.warn('daemon.no-last-copy', { message: 'a container that writes to the data has not stopped' });
-  else if (!(await awaitLastCopies(parts, projects)))
-    log.warn('daemon.no-last-copy', { message: 'there is no leader, or the copy has taken too long' });
+  const message = (await stops.stopAll(writers.map((one) => one.containerId)))
+    ? await awaitLastCopies(parts, projects)
+    : 'a container that writes to the data has not stopped';
+  if (message !== null) log.warn('daemon.no-last-copy', { message });
 }
 
-/** Asks for the last copies until no more are to come. Returns false if it has given up. */
+/** Asks for the last copies until no more are to come. Returns why one is missing, or null. */
 async function awaitLastCopies(
   { announce, areCopiedSince, clock, log }: Parts,
   projects: readonly string[],
-): Promise<boolean> {
+): Promise<string | null> {
   const stoppedMs = clock.monotonicMs();
   let progress: ShutdownProgress | undefined;
   let failures = 0;
@@ -92,10 +92,13 @@ async function awaitLastCopies(
     });
     failures = progress === undefined ? failures + 1 : 0;
     const count = progress?.copyingCount;
-    if (count === undefined ? areCopiedSince(projects, stoppedMs) : count === 0) return true;
+    if (count === undefined ? areCopiedSince(projects, stoppedMs) : count === 0)
+      return (progress?.uncopiedCount ?? 0) === 0
+        ? null
+        : 'no node can take the copy, or the volume was emptied';
     await clock.sleep(pollMs);
   }
-  return false;
+  return 'there is no leader, or the copy has taken too long';
 }
 
 /**

@@ -9,7 +9,7 @@ import { problemsOf } from '../cluster/problems-rig.ts';
 import { deployment, service } from '../cluster/world.ts';
 import { clock, pass, resetBetweenTests, setUp, shop } from './standby-rig.ts';
 import { decideShutdown } from '../../src/cluster/decide/node-health.ts';
-import { awaitedHandovers } from '../../src/cluster/decide/standby/handover.ts';
+import { countHandovers } from '../../src/cluster/decide/standby/handover.ts';
 import { failovers } from '../../src/cluster/problems/one-writer.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 
@@ -267,8 +267,8 @@ describe('a node that shuts down', () => {
       rig.decide((view) =>
         decideShutdown(view, nodeId, { isStopping: true, hasStoppedWriters, timeMs: clock.nowMs() }),
       );
-    const awaited = () => awaitedHandovers(rig.store.view(), 'node2', clock.nowMs()).length;
-    return { ...rig, announce, awaited };
+    const counts = () => countHandovers(rig.store.view(), 'node2', clock.nowMs());
+    return { ...rig, announce, counts, awaited: () => counts().copyingCount };
   }
 
   test('gets a last copy at once, which takes over in the usual time and has lost nothing', async () => {
@@ -316,7 +316,7 @@ describe('a node that shuts down', () => {
   test('waits for no copy if all other nodes shut down, too', async () => {
     const rig = await open();
     for (const { id } of allOf(rig.store.view(), 'node')) await rig.announce(false, id);
-    expect(rig.awaited()).toBe(0);
+    expect(rig.counts()).toEqual({ copyingCount: 0, uncopiedCount: 1 });
   });
 
   test('is awaited for five minutes if the managers were off, and could not hear of it', async () => {

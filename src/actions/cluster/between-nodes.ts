@@ -158,9 +158,9 @@ export const betweenNodeActions: readonly Action[] = [
       .some(({ value }) =>
         value.addresses.some((one) => nodeOfAddress(queries.all('node'), one)?.id === nodeId),
       );
-    const { awaitedHandovers } = await import('../../cluster/decide/standby/handover.ts');
-    const copyingCount = awaitedHandovers(queries.view(), nodeId, clock.nowMs()).length;
-    return { movingCount, copyingCount, ...(isInDns ? { dnsTtlMs: recordTtlSeconds * 1000 } : {}) };
+    const { countHandovers } = await import('../../cluster/decide/standby/handover.ts');
+    const handovers = countHandovers(queries.view(), nodeId, clock.nowMs());
+    return { movingCount, ...handovers, ...(isInDns ? { dnsTtlMs: recordTtlSeconds * 1000 } : {}) };
   }),
   managerAction(findUnneededImages, async ({ queries }, { body }, { nodeId }) => {
     if (queries.get('node', nodeId) === null)

@@ -29,15 +29,21 @@ export function isRebootAwaited(view: View, standby: Standby): boolean {
   );
 }
 
-/** The groups of a node that lack their last copy, and can still get it. */
-export function awaitedHandovers(view: View, nodeId: string, nowMs: number): Standby[] {
-  return standbysOf(view).filter(
-    (one) => one.group.nodeId === nodeId && !isHandedOver(view, one) && canBeCopied(view, one, nowMs),
+/** Counts the groups of a node that lack their last copy: those that can still get it, and the others. */
+export function countHandovers(
+  view: View,
+  nodeId: string,
+  nowMs: number,
+): { readonly copyingCount: number; readonly uncopiedCount: number } {
+  const open = standbysOf(view).filter(
+    (one) => one.isDeclared && one.group.nodeId === nodeId && !isHandedOver(view, one),
   );
+  const copyingCount = open.filter((one) => canBeCopied(view, one, nowMs)).length;
+  return { copyingCount, uncopiedCount: open.length - copyingCount };
 }
 
 function canBeCopied(view: View, standby: Standby, nowMs: number): boolean {
-  if (!standby.isDeclared || standby.record.emptied !== undefined) return false;
+  if (standby.record.emptied !== undefined) return false;
   try {
     standbyNode(view, standby, nowMs);
     return true;
