@@ -1,7 +1,7 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { closeFd } from '../../os/fd-ops.ts';
-import { ensureDir, removeTree, renameDurable, renamePath } from '../../os/files.ts';
+import { ensureDir, removeTree, renameDurable, renamePath, syncDir } from '../../os/files.ts';
 import { openDirInside } from '../../os/rootfs.ts';
 import { startChild } from '../../os/spawn.ts';
 import { listDirSync, statFileSync } from '../../os/sync-files.ts';
@@ -57,7 +57,10 @@ export async function copyUp(
 export async function moveFill(fill: string, data: string): Promise<void> {
   if (statFileSync(fill) === null) return;
   const there = new Set(listDirSync(data));
-  for (const name of listDirSync(fill))
-    if (!there.has(name)) await renamePath(join(fill, name), join(data, name));
+  const names = listDirSync(fill);
+  for (const name of names) if (!there.has(name)) await renamePath(join(fill, name), join(data, name));
+  // After a power cut, each file must be in one of the directories, and the copy must not bring back a deleted one.
+  if (names.length > 0) await syncDir(data);
   await removeTree(fill);
+  if (names.length > 0) await syncDir(dirname(fill));
 }

@@ -5,13 +5,7 @@ import { closeRootfs, openDirInside, openRootfs } from '../../os/rootfs.ts';
 import { listDirSync, statFileSync } from '../../os/sync-files.ts';
 import { copyUp, moveFill } from './copy-up.ts';
 import { fillMounted } from './fill-mounted.ts';
-import {
-  forceImageOwner,
-  type ImageDir,
-  noteOwner,
-  takeImageOwner,
-  type VolumeDir,
-} from './image-owner.ts';
+import { type ImageDir, noteOwner, takeImageOwner, type VolumeDir } from './image-owner.ts';
 import type { VolumeMount } from './mount-options.ts';
 
 export type Filling = {
@@ -32,10 +26,10 @@ export async function fillVolume(filling: Filling): Promise<void> {
   const { dir, mount, image, isReader, isShared } = filling;
   const data = dataDirOf(dir, mount);
   if (mount !== null && !isShared) noteOwner(data, { isFromImage: false });
-  if (mount !== null || isShared) takeImageOwner(data, image, { mayReplace: !isReader });
+  const ifShared = isReader ? 'none' : 'of-image';
+  takeImageOwner(data, image, { replaces: mount !== null || isShared ? ifShared : 'any' });
   if (mount !== null) return fillIfUnused(filling, { data: data.path, note: join(dir, 'filling') });
   if (listDirSync(data.path).length > 0) return;
-  if (!isShared) forceImageOwner(data, image);
   // NOTE: the directory itself stays. Another container may have mounted it, and a restore knows it by its inode.
   await copyUp(image, { dir, to: join(dir, '_data.fill') });
   await moveFill(join(dir, '_data.fill'), data.path);
@@ -50,7 +44,7 @@ export async function fillSubpath(
   if (statFileSync(pinAt)?.isDirectory !== true) return;
   const tag = createHash('sha256').update(subpath).digest('hex').slice(0, 16);
   const pinned = { path: pinAt, notePath: join(dir, `owner-${tag}`), fixed: [] };
-  takeImageOwner(pinned, image, { mayReplace: !isReader });
+  takeImageOwner(pinned, image, { replaces: isReader ? 'none' : 'of-image' });
   if (mount !== null) return fillIfUnused(filling, { data: pinAt, note: join(dir, `filling-${tag}`) });
   // NOTE: files can't be renamed into another mount, such as `pinAt`.
   const data = openRootfs(join(dir, '_data'));

@@ -29,44 +29,29 @@ const fromImage = ' from an image';
 /**
  * Gives an empty directory the owner, mode and extended attributes of the image's directory. What a container has set
  * stays, for example with `chown` in a job that runs first. An ordinary directory of root takes the volume from nobody.
- * In: `mayReplace`, whether this also applies if another image has given its own.
+ * In: `replaces`, whether it also replaces the owner from another image, or any owner, as for a volume's only user.
  */
 export function takeImageOwner(
   dir: VolumeDir,
   { root, target }: ImageDir,
-  { mayReplace }: { readonly mayReplace: boolean },
+  { replaces }: { readonly replaces: 'none' | 'of-image' | 'any' },
 ): void {
   const now = ownerAndMode(`${dir.path}/.`);
   if (now === null || listDirSync(dir.path).length > 0) return;
   const noted = readTextSync(dir.notePath) ?? ofNewVolume;
-  if (noted !== textOf(now) && !(mayReplace && noted === textOf(now) + fromImage)) return;
+  const isFree = noted === textOf(now) || (replaces === 'of-image' && noted === textOf(now) + fromImage);
+  if (!isFree && replaces !== 'any') return;
   const source = openDirInside(root, target);
   if (source === null) return;
   try {
     const path = `/proc/self/fd/${source}/.`;
     const wanted = ownerAndMode(path) ?? now;
-    const isOrdinary = textOf(wanted) === ofNewVolume;
-    if (isOrdinary && textOf(now) !== ofNewVolume) return;
+    const isClaim = replaces === 'any' || textOf(wanted) !== ofNewVolume;
+    if (!isClaim && textOf(now) !== ofNewVolume) return;
     const pick = (key: keyof Owner): number => (dir.fixed.includes(key) ? now : wanted)[key];
     copyXattrs(path, dir.path);
     ifSupported(() => setOwnerAndMode(dir.path, { uid: pick('uid'), gid: pick('gid') }, pick('mode')));
-    if (!isOrdinary) noteOwner(dir, { isFromImage: true });
-  } finally {
-    closeFd(source);
-  }
-}
-
-/** The same for an empty volume that only one container mounts, whatever owner it has now. */
-export function forceImageOwner(dir: VolumeDir, { root, target }: ImageDir): void {
-  const source = openDirInside(root, target);
-  if (source === null) return;
-  try {
-    const path = `/proc/self/fd/${source}/.`;
-    const wanted = ownerAndMode(path);
-    if (wanted === null) return;
-    copyXattrs(path, dir.path);
-    ifSupported(() => setOwnerAndMode(dir.path, wanted, wanted.mode));
-    noteOwner(dir, { isFromImage: true });
+    if (isClaim) noteOwner(dir, { isFromImage: true });
   } finally {
     closeFd(source);
   }

@@ -175,7 +175,7 @@ export function localVolumes(options: {
         const stored = await read(name);
         // NOTE: what the options mount may not exist before the start.
         if (stored !== null && volumeMount(name, stored.options) === null)
-          takeImageOwner(dataDirOf(dirOf(name), null), image, { mayReplace: false });
+          takeImageOwner(dataDirOf(dirOf(name), null), image, { replaces: 'none' });
       }),
     release: (name) => locked(name, () => unmountUnused(name)),
     usersOf: options.usersOf,
