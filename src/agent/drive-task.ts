@@ -68,7 +68,7 @@ export class TaskDriver {
     this.#ended = new EndedRun(parts.clock, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
-    this.#firstStart = new FirstStart(parts.engine);
+    this.#firstStart = new FirstStart(parts.engine, () => this.#report());
     this.#data = new UntouchedData(parts);
     this.#paths = new AwaitedPaths(parts);
     this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());

@@ -10,11 +10,15 @@ import type { TaskStatus } from '../model/task-object.ts';
  */
 export class FirstStart {
   readonly #engine: Pick<Engine, 'containers' | 'volumes'>;
-  #isOpen = false;
+  readonly #onOpen: () => void;
+  /** null: the note has not been read since the daemon has started. */
+  #isOpen: boolean | null = null;
   #hasEnded = false;
 
-  constructor(engine: Pick<Engine, 'containers' | 'volumes'>) {
+  /** `onOpen`: the status has to be reported again. */
+  constructor(engine: Pick<Engine, 'containers' | 'volumes'>, onOpen: () => void) {
     this.#engine = engine;
+    this.#onOpen = onOpen;
   }
 
   async beforeStart(assigned: AssignedTask): Promise<void> {
@@ -34,15 +38,28 @@ export class FirstStart {
       const name = this.#volumeOf(assigned);
       if (name !== null) this.#engine.volumes.firstStart.end(name).catch(() => (this.#hasEnded = false));
     }
-    return this.#isOpen ? { ...status, isFirstStartOpen: true } : status;
+    if (this.#isOpen === null) void this.#readNote(assigned);
+    return this.#isOpen === true ? { ...status, isFirstStartOpen: true } : status;
+  }
+
+  /** Finds out about a container that an earlier daemon has started. */
+  async #readNote(assigned: AssignedTask): Promise<void> {
+    this.#isOpen = false;
+    const name = this.#volumeOf(assigned);
+    // A note that can't be read offers no reset.
+    if (name === null || !(await this.#engine.volumes.firstStart.isOpen(name).catch(() => false)))
+      return;
+    if (this.#hasEnded) return;
+    this.#isOpen = true;
+    this.#onOpen();
   }
 
   #volumeOf({ task, spec }: AssignedTask): string | null {
     const added = spec && addedDatabaseOf(task.serviceName, spec);
-    if (added === null || !isMainDatabase(added)) return null;
-    const mount = this.#engine.containers
-      .mounts(task.containerId)
-      .find((one) => one.target === added.mount.target);
+    const { containers } = this.#engine;
+    if (added === null || !isMainDatabase(added) || containers.get(task.containerId) === null)
+      return null;
+    const mount = containers.mounts(task.containerId).find((one) => one.target === added.mount.target);
     return mount?.kind === 'volume' ? mount.volumeName : null;
   }
 }
