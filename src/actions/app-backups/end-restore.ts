@@ -11,6 +11,7 @@ import {
 import { presentRevisionOf } from '../projects/sources.ts';
 import { type Command, never, recordKeptPath, reportCopy, requireReady } from '../data-steps/command.ts';
 import { noteRestored } from '../data-steps/pause.ts';
+import { type Purpose, purposeWords } from './purposes.ts';
 import { changeRecord, recordOf } from './restore-record.ts';
 import { ask } from '../data-steps/backup-steps.ts';
 import { type DataGroup, keptAdvice } from '../../model/data/data-hold.ts';
@@ -70,14 +71,18 @@ export async function endRestore(given: Command, project: string): Promise<Contr
 }
 
 /** Ends a restore that has failed or was cancelled. Returns a sentence on the data that the application has now. */
-export async function endAfterFailure(command: Command, project: string): Promise<string> {
+export async function endAfterFailure(
+  command: Command,
+  project: string,
+  purpose: Purpose = 'restore',
+): Promise<string> {
   try {
     return (await endRestore(command, project)) === null
       ? `${project} has its former revision and data`
-      : `${project} has the restored data`;
+      : `${project} has ${purposeWords[purpose].result}`;
   } catch (error) {
     // The leader tries again.
-    return `the restore could not be undone yet, and will be (see flotilla status): ${messageOf(error)}`;
+    return `the ${purpose} could not be undone yet, and will be (see flotilla status): ${messageOf(error)}`;
   }
 }
 

@@ -33,6 +33,7 @@ import { containerOf } from './backup.ts';
 import { inspectPlace } from './checks.ts';
 import { endAfterFailure, endRestore, groupsToHold, swapAll, whileStill } from './end-restore.ts';
 import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
+import { type Purpose, purposeWords } from './purposes.ts';
 import { changeRecord, newSuffix } from './restore-record.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { claimedFor, type Target, targetsOf } from './targets.ts';
@@ -46,6 +47,8 @@ export type RestoreSource = {
   readonly backup: Manifest;
   /** `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z` */
   readonly text: string;
+  /** What the user has asked for, if that is no restore. */
+  readonly purpose?: Purpose;
   /** The revision in `backup` is the one that is deployed, and stays. */
   readonly isDataOnly?: boolean;
   /** It is a part of this import from Docker: the data goes to the caller's node, and nothing starts. */
@@ -95,7 +98,8 @@ export async function restoreFrom(
   const { name: project } = source.backup.deployment.project;
   await awaitEarlier(command, project);
   requireUndoable(command, project, source.backup);
-  const { importId } = source;
+  const { importId, purpose = 'restore' } = source;
+  const { working, done, result } = purposeWords[purpose];
   const started = await locked(
     command,
     { operation: 'download', project, importId },
@@ -120,28 +124,27 @@ export async function restoreFrom(
         id: `Application ${project}`,
         details: `from ${source.text}`,
       } as const;
-      report({ ...event, status: 'working', text: 'Restoring' });
+      report({ ...event, status: 'working', text: working });
       const restoring = { ...own, ...source, project, lock, suffix, note };
       await replace({ ...restoring, caller: { ...caller, signal: own.signal } }).catch(
         async (error: unknown) => {
-          const outcome = await endAfterFailure(command, project);
-          if (cancelled.aborted) throw backupFailure(`the restore was cancelled: ${outcome}`);
+          const outcome = await endAfterFailure(command, project, purpose);
+          if (cancelled.aborted) throw backupFailure(`the ${purpose} was cancelled: ${outcome}`);
           if (importId === undefined) warn(command, outcome);
           throw error;
         },
       );
       const response = await endRestore(command, project);
-      report({ ...event, status: 'done', text: 'Restored' });
+      report({ ...event, status: 'done', text: done });
       await source.close?.();
-      if (cancelled.aborted)
-        warn(command, `it was too late to cancel: ${project} has the restored data`);
+      if (cancelled.aborted) warn(command, `it was too late to cancel: ${project} has ${result}`);
       return response;
     },
   );
   if (started === null) return;
   const starting = follow(context, caller, project, 'healthy', healthyMsMax, async () => started);
   await relay(command, starting).catch((error: unknown) => {
-    warn(command, `${project} has the restored data, but is not healthy`);
+    warn(command, `${project} has ${result}, but is not healthy`);
     throw error;
   });
 }

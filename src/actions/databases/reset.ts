@@ -17,5 +17,5 @@ export async function reset(command: Command, project: string, caller: Caller): 
   await requireUnused();
   const source = { ...emptyVolumeSource(command, database), text: 'an empty volume', isDataOnly: true };
   // The first start may succeed while the restore waits for its deployment.
-  await restoreFrom(command, { ...source, beforeStop: requireUnused }, caller);
+  await restoreFrom(command, { ...source, purpose: 'reset', beforeStop: requireUnused }, caller);
 }

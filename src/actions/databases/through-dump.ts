@@ -65,7 +65,11 @@ export async function upgradeThroughDump(
       );
     restoring.report({ ...event, status: 'done', text: 'Equal', details: rows });
   };
-  await restoreFrom(command, { ...source, backup, text, overrideChange, beforeStop, afterLoad }, caller);
+  await restoreFrom(
+    command,
+    { ...source, purpose: 'upgrade', backup, text, overrideChange, beforeStop, afterLoad },
+    caller,
+  );
 }
 
 /** Chooses the volume that the image declares, unless the service names a directory in its present mount. */

@@ -85,21 +85,38 @@ async function upgradeInPlace(
 ): Promise<void> {
   const { context, report, signal } = command;
   // The minor versions of PostgreSQL share one format of files. The other servers may convert theirs.
-  if (kind !== 'postgres')
-    await backUpApplication(command, {
-      project,
-      repository: wanted.repository,
-      user: caller.user,
-    }).catch((error: unknown) => {
-      if (isAppError(error))
-        warn(command, 'the database is unchanged, because its upgrade needs a backup first');
-      throw error;
-    });
+  const backupId = kind === 'postgres' ? null : await backUpFirst(command, wanted, caller);
   const body = { kind: 'set-database-image', database: kind, image } as const;
-  for await (const one of context
-    .node(null, caller.user)
-    .events(changeOverride, { project, body }, signal))
-    if (one.kind === 'change' && one.event.kind !== 'done') report(one.event);
-    else if (one.kind === 'diagnostics')
-      for (const { message } of one.diagnostics) warn(command, message);
+  try {
+    for await (const one of context
+      .node(null, caller.user)
+      .events(changeOverride, { project, body }, signal))
+      if (one.kind === 'change' && one.event.kind !== 'done') report(one.event);
+      else if (one.kind === 'diagnostics')
+        for (const { message } of one.diagnostics) warn(command, message);
+  } catch (error) {
+    const place = wanted.repository === undefined ? '' : 'name the same repository, and ';
+    if (backupId !== null)
+      warn(
+        command,
+        `the new server may have converted the files; to get the former database back, ${place}run: ` +
+          `flotilla backup restore -p ${project} --snapshot ${backupId}`,
+      );
+    throw error;
+  }
+}
+
+/** Backs up the application, and returns the ID of the snapshot. */
+async function backUpFirst(
+  command: Command,
+  { project, repository }: Wanted,
+  { user }: Caller,
+): Promise<string> {
+  try {
+    return (await backUpApplication(command, { project, repository, user })).id;
+  } catch (error) {
+    if (isAppError(error))
+      warn(command, 'the database is unchanged, because its upgrade needs a backup first');
+    throw error;
+  }
 }

@@ -94,7 +94,9 @@ test('a dump that the new server rejects leaves the former one in service', asyn
 
 test('an upgrade keeps the rows and the former files, and later changes keep the upgrade', async () => {
   await ok('compose -p shop stop idle');
-  expect(await ok('database upgrade shop --to 18')).toContain('50 rows');
+  const printed = await ok('database upgrade shop --to 18');
+  expect(printed).toContain('50 rows');
+  expect(printed).not.toMatch(/restor/i);
   expect(await ok('ps -q --filter name=shop-idle')).toBe('');
   const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
   expect(await ok(`run --rm -v ${kept}:/kept busybox cat /kept/PG_VERSION`)).toBe('17\n');
@@ -179,5 +181,18 @@ test('Redis follows a tag that has moved', async () => {
   await ok('database upgrade blog redis --to 8-moving');
   await move(2);
   await ok('database upgrade -p blog redis');
+  expect(await inside('blog', 'redis', 'echo $STEP $(redis-cli get key)')).toBe('2 kept');
+});
+
+test('a failed upgrade in place names the backup that undoes it', async () => {
+  await addTags(process.env['FLOTILLA_TEST_MIRROR'], {
+    name: 'redis',
+    tags: ['8-broken'],
+    env: ['PATH=/nowhere'],
+  });
+  const { code, stderr } = await run('database upgrade blog redis --to 8-broken');
+  expect(code).toBe(1);
+  await ok(/flotilla (backup restore .*)/.exec(stderr)[1]);
+  await ok('env apply blog');
   expect(await inside('blog', 'redis', 'echo $STEP $(redis-cli get key)')).toBe('2 kept');
 });

@@ -26,11 +26,10 @@ export async function followRestore(
   { call, cancel, id, subject, unknown, isUpgrade = false, flags = {} }: Restore,
 ): Promise<void> {
   const client = await context.daemon();
-  const printer = progressPrinter(
-    context,
-    printModes(context, flags),
-    isUpgrade ? 'upgrade' : 'restore',
-  );
+  const [purpose, result] = isUpgrade
+    ? ['upgrade', 'the upgraded database']
+    : ['restore', 'the restored data'];
+  const printer = progressPrinter(context, printModes(context, flags), purpose);
   const say = (message: string): void =>
     printer.event({ kind: 'warning', code: 'CLI_INTERRUPTED', message });
   const detached = new AbortController();
@@ -45,7 +44,7 @@ export async function followRestore(
         isRestoring = event.status === 'working';
         outcome = isRestoring
           ? unknown
-          : `${subject} has the restored data; its containers may still be starting`;
+          : `${subject} has ${result}; its containers may still be starting`;
       }
       yield event;
     }
@@ -57,7 +56,7 @@ export async function followRestore(
   const interrupt = async (): Promise<void> => {
     if (cancel === undefined || !isRestoring || isCancelling) return detach();
     isCancelling = true;
-    say('cancelling the restore, and waiting for the outcome; press Ctrl-C again to stop waiting');
+    say(`cancelling the ${purpose}, and waiting for the outcome; press Ctrl-C again to stop waiting`);
     for await (const _ of cancel(client, detached.signal));
   };
   const unsubscribe = context.onInterrupt(() => void interrupt().catch(detach));
