@@ -121,11 +121,16 @@ export function editVariables(table: RecordTable, queries: Queries, edit: Variab
     if (one.value.includes('\0')) throw badRequest(`the value of ${name} contains a NUL character`);
     if (one.isPublic === true && one.isSecret === true)
       throw badRequest(`${name} can't be both public and secret`);
-    const isPublic = one.isSecret !== true && (one.isPublic ?? before.get(name)?.isPublic) === true;
+    if (one.isPublic === true && one.isInherited === true)
+      throw badRequest(`an inherited variable is only public if production's ${name} is`);
+    // The mark is about one value: the next one may be a password.
+    const former = before.get(name);
+    const staysPublic = one.isInherited !== true && former?.value === one.value && former.isPublic;
+    const isPublic = one.isSecret !== true && (one.isPublic ?? staysPublic) === true;
     after.set(name, {
       ...(isPublic && { isPublic }),
       ...(one.isInherited === true ? { value: '', isInherited: true } : { value: one.value }),
-      ...(!isPublic && (one.isSecret ?? before.get(name)?.isSecret) === true ? { isSecret: true } : {}),
+      ...(!isPublic && (one.isSecret ?? former?.isSecret) === true ? { isSecret: true } : {}),
       ...(one.isGenerated === true ? { isGenerated: true } : {}),
       ...(isLimited(user) ? { isOfDeployer: true } : {}),
     });

@@ -95,3 +95,15 @@ test('a webhook secret that is too short is refused without being shown', async 
     message: expect.stringMatching(/^(?!.*hunter2).*must have 16 to 256 characters/),
   });
 });
+
+test('only the value that was marked is public', async () => {
+  const { set, read } = store();
+  await set({ KEY: { value: 'one', isPublic: true } });
+  await set({ KEY: { value: 'one' } });
+  await set({ KEY: { value: '', isInherited: true } }, { set: 'tests' });
+  expect([read()['KEY'].isPublic, read('tests')['KEY'].isPublic]).toEqual([true, true]);
+  await set({ KEY: { value: 'two' } });
+  expect([read()['KEY'].isPublic, read('tests')['KEY'].isPublic]).toEqual([undefined, undefined]);
+  const inherited = { KEY: { value: '', isInherited: true, isPublic: true } };
+  await expect(async () => set(inherited, { set: 'tests' })).rejects.toThrow('only public if');
+});

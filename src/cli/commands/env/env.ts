@@ -49,7 +49,7 @@ const set = defineAppCommand('env set', runSet, {
         'Give these keys the stored values that they had in that revision',
       )
       .option('--secret', 'Hide the values in `env ls` and in the logs of deployments')
-      .option('--public', 'Let an image have the values as build arguments, whatever their names')
+      .option('--public', 'Let an image have these values as build arguments, whatever their names')
       .option('--inherit', "For tests and previews: give these keys production's values"),
 });
 
