@@ -1,3 +1,4 @@
+import satisfies from 'semver/functions/satisfies.js';
 import type { GenerateOptions } from './recipe.ts';
 
 /*
@@ -5,13 +6,12 @@ import type { GenerateOptions } from './recipe.ts';
  * NOTE: a version keeps its release here for good, because another one could break the applications that run on it.
  */
 
-/** `from`: the first major version of Node.js that always has the release. `minors`: when older ones got it. */
-const nodeReleases: readonly { name: string; from: number; minors: Readonly<Record<number, number>> }[] =
-  [
-    { name: 'trixie', from: 25, minors: { 20: 20, 22: 19, 24: 7 } },
-    { name: 'bookworm', from: 21, minors: { 16: 21, 18: 17, 20: 4 } },
-    { name: 'bullseye', from: 17, minors: { 12: 23, 14: 18, 16: 8 } },
-  ];
+/** The versions of Node.js that have each release. Source: library/node in docker-library/official-images. */
+const nodeReleases: Readonly<Record<string, string>> = {
+  trixie: '^20.19.4 || ^22.18.0 || >=24.5.0',
+  bookworm: '^16.20.0 || ^18.16.0 || >=20.3.0',
+  bullseye: '^12.22.5 || ^14.17.5 || >=16.6.2',
+};
 
 /** Whether the tags name their release. An application whose generated Dockerfile has none keeps its tags. */
 export function namesReleases({ running }: GenerateOptions): boolean {
@@ -25,11 +25,12 @@ export function releaseSuffix(
   options: GenerateOptions,
 ): string {
   if (!namesReleases(options)) return '';
-  const [major = 0, minor = Infinity] = version.split('.').map(Number);
+  // A short tag means its last release.
+  const [major = 0, minor = 999, patch = 999] = version.split('.').map(Number);
   if (image === 'nginx' || (image === 'python' && minor >= 9)) return '-trixie';
-  if (image === 'python') return minor >= 7 ? '-bookworm' : '';
-  const release = nodeReleases.find(
-    ({ from, minors }) => major >= from || minor >= (minors[major] ?? NaN),
+  if (image === 'python') return { 6: '-bullseye', 7: '-bookworm', 8: '-bookworm' }[minor] ?? '';
+  const found = Object.entries(nodeReleases).find(([, range]) =>
+    satisfies(`${major}.${minor}.${patch}`, range),
   );
-  return release === undefined ? '' : `-${release.name}`;
+  return found === undefined ? '' : `-${found[0]}`;
 }

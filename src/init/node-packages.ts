@@ -1,5 +1,5 @@
 import { type JsonRecord, recordIn, textIn, textMapIn } from '../base/record.ts';
-import { firstFile, type Folder } from './recipe.ts';
+import type { Folder } from './recipe.ts';
 
 /** How the packages of a Node.js project are installed. */
 export type Packages = {
@@ -130,43 +130,5 @@ function needsSources(names: readonly string[], manifest: JsonRecord): boolean {
     ['preinstall', 'install', 'postinstall', 'prepare'].some((one) => Object.hasOwn(scripts, one)) ||
     ['patches', '.yarn', 'prisma'].some((one) => names.includes(one)) ||
     ranges.some((one) => /^(?:file:|link:|portal:|\.)/.test(one))
-  );
-}
-
-/** The releases with long-term support, with the preferred one first. */
-const nodeVersions: readonly number[] = [24, 22, 20, 26, 18, 16, 14];
-const codeNames: Readonly<Record<string, string>> = {
-  gallium: '16',
-  hydrogen: '18',
-  iron: '20',
-  jod: '22',
-};
-
-/** The major version of Node.js that the project asks for, or the exact one of `engines`, which installers check. */
-export function nodeVersionOf(folder: Folder, manifest: JsonRecord): string {
-  const pinned = folder.text(firstFile(folder, ['.nvmrc', '.node-version']) ?? '.nvmrc') ?? '';
-  const major =
-    /^\s*v?(\d+)/m.exec(pinned)?.[1] ??
-    codeNames[/^\s*lts\/([a-z]+)/m.exec(pinned.toLowerCase())?.[1] ?? ''] ??
-    /^node(?:js)? +(\d+)/m.exec(folder.text('.tool-versions') ?? '')?.[1] ??
-    /^\d+/.exec(textIn(recordIn(manifest, 'volta') ?? {}, 'node'))?.[0];
-  const range = textIn(recordIn(manifest, 'engines') ?? {}, 'node');
-  const exact = /^[=v~]?(\d+\.\d+(?:\.\d+)?)(?:\.x)?$/.exec(range)?.[1];
-  if (exact !== undefined && (major === undefined || exact.startsWith(`${major}.`))) return exact;
-  return (
-    major ?? String(nodeVersions.find((one) => isInRange(one, range)) ?? /\d+/.exec(range)?.[0] ?? 24)
-  );
-}
-
-/** Whether a range of npm allows the last release of a major version. */
-function isInRange(major: number, range: string): boolean {
-  return range.split('||').some((part) =>
-    [...part.replace(/(\S+) - (\S+)/, '>=$1 <=$2').matchAll(/([<>]=?|)\s*v?(\d+)[\w.*]*/g)].every(
-      ([, operator, number]) => {
-        if (operator === '<') return major < Number(number);
-        if (operator === '<=') return major <= Number(number);
-        return operator === '' ? major === Number(number) : major >= Number(number);
-      },
-    ),
   );
 }

@@ -1,11 +1,6 @@
 import { isRecord, type JsonRecord, parseJson, textMapIn } from '../base/record.ts';
-import {
-  hasLockFile,
-  isWorkspaceTop,
-  nodeVersionOf,
-  type Packages,
-  packagesOf,
-} from './node-packages.ts';
+import { hasLockFile, isWorkspaceTop, type Packages, packagesOf } from './node-packages.ts';
+import { nodeVersionOf } from './node-version.ts';
 import { type Folder, type RecipeOptions, unknownProject } from './recipe.ts';
 
 export type NodeProject = {
@@ -30,7 +25,7 @@ export function nodeProjectOf(folder: Folder, options: RecipeOptions): NodeProje
   const needed = { ...textMapIn(manifest, 'dependencies'), ...textMapIn(manifest, 'devDependencies') };
   const scripts = textMapIn(manifest, 'scripts');
   const packages = packagesOf(root, ofRoot);
-  const version = nodeVersionOf(root, ofRoot);
+  const version = nodeVersionOf(root, ofRoot, options.running?.nodeMajor);
   const run = `${packages.manager} run build`;
   // The script at the top also builds the members that this one imports.
   const ofTop = isMember && 'build' in textMapIn(ofRoot, 'scripts') ? `cd /app && ${run}` : undefined;

@@ -1,4 +1,5 @@
 import { shellWord } from '../base/shell-word.ts';
+import { pipfileVersionOf, pyprojectOf } from './python-manifests.ts';
 import { firstFile, type Folder } from './recipe.ts';
 import { withVariables } from './steps.ts';
 
@@ -18,6 +19,7 @@ const run = `RUN --mount=type=cache,target=/root/.cache ${withVariables}`;
 /** `dir`: a subdirectory with its slash, whose requirements.txt counts if the top has none. */
 export function pythonPackagesOf(folder: Folder, version: string, dir: string = ''): PythonPackages {
   const project = folder.text('pyproject.toml') ?? '';
+  const { isOfPoetry, isPackage, dependencies } = pyprojectOf(folder);
   const names = folder.names('.');
   const ofProject = (tool: string, copy: string, command: string): PythonPackages => ({
     file: 'pyproject.toml',
@@ -38,7 +40,7 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
     'requirements/base.txt',
     `${dir}requirements.txt`,
   ]);
-  if (names.includes('poetry.lock') || (file === undefined && /^\[tool\.poetry[.\]]/m.test(project)))
+  if (names.includes('poetry.lock') || (file === undefined && isOfPoetry))
     return ofProject(
       'poetry',
       'COPY pyproject.toml poetry.lock* ./',
@@ -55,9 +57,9 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
       file: 'Pipfile',
       listed: (folder.text('Pipfile') ?? '').toLowerCase(),
     };
-  if (!/^\[project\]/m.test(project)) return { file, tool: '', instructions: [], listed: '' };
+  if (!isPackage) return { file, tool: '', instructions: [], listed: '' };
   // tomllib is new in Python 3.11.
-  if (Number(version.split('.')[1]) < 11 || /^dynamic\s*=[^\]]*dependencies/m.test(project))
+  if (Number(version.split('.')[1]) < 11 || dependencies === 'dynamic')
     return ofProject('', 'COPY . .', 'pip install .');
   const print =
     "import tomllib; print(*tomllib.load(open('pyproject.toml', 'rb'))['project'].get('dependencies', []), sep='\\n')";
@@ -71,11 +73,11 @@ export function pythonPackagesOf(folder: Folder, version: string, dir: string = 
 /** Whether a Pipfile is the project's only list of packages, and not a leftover. */
 function usesPipfile(folder: Folder): boolean {
   const names = folder.names('.');
+  const { isOfPoetry, dependencies } = pyprojectOf(folder);
   const hasOther =
     names.some((one) => ['requirements.txt', 'requirements', 'uv.lock', 'poetry.lock'].includes(one)) ||
-    /^(?:dependencies\s*=|dynamic\s*=[^\]]*dependencies|\[tool\.poetry)/m.test(
-      folder.text('pyproject.toml') ?? '',
-    );
+    isOfPoetry ||
+    dependencies !== 'none';
   return names.includes('Pipfile') && !hasOther;
 }
 
@@ -108,11 +110,9 @@ export function pythonVersionOf(folder: Folder, minorMax: number): string {
       folder.text('.python-version') ?? folder.text('runtime.txt') ?? '',
     ) ??
     /^python +(3\.\d+)/m.exec(folder.text('.tool-versions') ?? '') ??
-    (usesPipfile(folder) ? /^python_version *= *"(3\.\d+)/m.exec(folder.text('Pipfile') ?? '') : null);
+    (usesPipfile(folder) ? /^(3\.\d+)/.exec(pipfileVersionOf(folder)) : null);
   if (pinned?.[1] !== undefined) return pinned[1];
-  const range =
-    /^(?:requires-)?python\s*=\s*["']([^"']*)/m.exec(folder.text('pyproject.toml') ?? '')?.[1] ?? '';
-  const limits = [...range.matchAll(/([<>=~^!]*)\s*3\.(\d+)(\.[\d*]+)?/g)];
+  const limits = [...pyprojectOf(folder).pythonRange.matchAll(/([<>=~^!]*)\s*3\.(\d+)(\.[\d*]+)?/g)];
   const allowed = minors.filter((minor) =>
     limits.every(([, operator = '', number, patch]) => {
       if (operator === '<') return minor < Number(number);

@@ -24,6 +24,8 @@ export const changedInputs: GuessInputs = { start: '', port: '' };
 export type RunningFile = Guesses & {
   readonly edition: Edition;
   readonly renewsBases: boolean;
+  /** The major version of Node.js that builds it, if any does. */
+  readonly nodeMajor: number | undefined;
   /** Whether its commands replace the image's ENTRYPOINT; undefined if it has none. */
   readonly replacesEntrypoint: boolean | undefined;
   /** null: the project has its own. */
@@ -54,6 +56,7 @@ export function readRunningFile(text: string): RunningFile {
     port: Array.isArray(web['expose']) ? Number(web['expose'][0]) : null,
     edition: keepDataKey in web ? newestEdition : firstEdition,
     renewsBases: recordIn(web, 'build')?.[renewBasesKey] === true,
+    nodeMajor: Number(/^FROM node:(\d+)/m.exec(dockerfile ?? '')?.[1]) || undefined,
     replacesEntrypoint: commanded && 'entrypoint' in commanded,
     dockerfile,
     inputs: start === undefined || port === undefined ? null : { start, port },

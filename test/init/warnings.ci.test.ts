@@ -125,3 +125,10 @@ test("a key in the directory of a tool for development is not the server's", asy
   const manifest = { ...server['package.json'], devDependencies: { '@runner/core': '1' } };
   expect((await run({ 'package.json': manifest, 'runner/a.js': "secret = 'cat'" })).warnings).toBe('');
 });
+
+test('a key in the directory of a tool for development is not reported', async () => {
+  const files = { 'playwright/tokens.js': "const secret = 'for tests'" };
+  const withTool = { ...server['package.json'], devDependencies: { '@playwright/test': '1' } };
+  expect((await run({ ...server, ...files })).warnings).toContain('has a secret key');
+  expect((await run({ 'package.json': withTool, ...files })).warnings).toBe('');
+});

@@ -98,6 +98,8 @@ export const packageOwner: Readonly<Record<string, string>> = {
   '@prometheus-io': 'server',
   'acme-client': 'manager',
   nodemailer: 'actions',
+  semver: 'init',
+  'smol-toml': 'init',
   ...Object.fromEntries(
     '@codemirror @dagrejs @lezer @tanstack @xterm codemirror diff lucide-react react react-dom uplot wouter'
       .split(' ')
