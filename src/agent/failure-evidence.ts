@@ -1,5 +1,6 @@
 import type { Engine } from '../engine/engine.ts';
 import { localhostFix } from '../model/ingress/closed-port.ts';
+import { isRouted } from '../model/ingress/routes.ts';
 import type { TaskStatus } from '../model/task-object.ts';
 import type { TaskEvidence } from '../model/service-update.ts';
 import type { AssignedTask } from '../model/assignment.ts';
@@ -64,12 +65,15 @@ export class EvidenceReader {
  * Identifies the current failure of a container that a deployment may wait for; null if it hasn't failed. The
  * container may be removed before anybody can inspect it, so its output is reported with the failure.
  */
-function failureKey({ task, service }: AssignedTask, status: TaskStatus): string | null {
+function failureKey({ task, service, spec }: AssignedTask, status: TaskStatus): string | null {
   const isOfInterest =
     task.rollout !== undefined || (service.run === undefined && task.slot <= slotsMax);
   if (!isOfInterest || task.desired !== 'running') return null;
   const { state, health, exitCode, startedMs, restarts, closedPort } = status;
-  const hasCrashed = (state === 'exited' || state === 'restarting') && exitCode !== 0;
+  // A service with a route is no job, so it must not end with 0 either.
+  const hasCrashed =
+    (state === 'exited' || state === 'restarting') &&
+    (exitCode !== 0 || (spec !== null && isRouted({ ...service, spec })));
   // A server that exits with 0 again and again fails a deployment, too.
   const keepsExiting = state === 'restarting' && restarts <= awaitedRestartsMax;
   const hasFailed =

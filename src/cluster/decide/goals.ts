@@ -29,6 +29,7 @@ import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isOnlyCause } from '../../model/failure-causes.ts';
 import type { Goal } from '../../model/progress.ts';
+import { isRouted } from '../../model/ingress/routes.ts';
 import { moveOf } from '../../model/task-move.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
 import { activeSlots } from './updates/active-slots.ts';
@@ -334,9 +335,11 @@ export function provenAtMs(view: View, scope: GoalScope, runMs: number = provenR
   const unproven = tasks.filter(
     (task) => !isLeaving(task) && task.status.state === 'running' && task.status.health === 'none',
   );
-  // A program that ends well, and that its restart policy repeats, may never run for long.
+  // A program that ends well, and that its restart policy repeats, may never run for long. A server has to.
   const neededMs = (task: TaskObject): number =>
-    task.status.restarts > 0 && task.lastFailure === undefined ? provenRunMs : runMs;
+    task.status.restarts > 0 && task.lastFailure === undefined && !isRouted(serviceOf(view, task))
+      ? provenRunMs
+      : runMs;
   return Math.max(0, ...unproven.map((task) => (task.status.startedMs ?? 0) + neededMs(task)));
 }
 

@@ -9,7 +9,7 @@ import { home, type World } from './world.ts';
 let world: World;
 useWorld((made) => void (world = made), 180_000);
 afterAll(async () => {
-  for (const name of ['late', 'shop', 'site'])
+  for (const name of ['late', 'ended', 'shop', 'site'])
     await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 60_000);
 
@@ -27,6 +27,14 @@ test('a first version that crashes after some seconds fails with its own error',
   const laptop = laptopOf(world, 'late', fileOf({ web: running('sleep 5; echo no key; exit 1') }));
   expect(await laptop.run('deploy')).toEqual({ code: 1, output: expect.stringContaining('no key') });
 });
+
+test('a first version whose routed service ends with 0 fails with its output', async () => {
+  const web = running('echo usage: serve DIR', { 'x-ingress': [{ host: 'ended.localhost', port: 80 }] });
+  const laptop = laptopOf(world, 'ended', fileOf({ web }));
+  const failure = { code: 1, output: expect.stringMatching(/nothing answers[^]*usage: serve DIR/) };
+  expect(await laptop.run('deploy --grant')).toEqual(failure);
+  expect(await laptop.run('deploy')).toEqual(failure);
+}, 180_000);
 
 test('a crashed service is started again, and only fails the run if nothing else runs', async () => {
   const fragile = 'echo password; until test -e /broken; do sleep 0.2; done; echo no queue; exit 3';

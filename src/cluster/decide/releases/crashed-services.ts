@@ -53,12 +53,30 @@ export function failedRetries(
   );
   return Array.from(new Map(failed.map((one) => [one.serviceName, one])), ([serviceName, task]) => {
     const { containerName, status, lastFailure = status } = task;
-    const output = status.evidence === undefined ? [] : evidenceLines(containerName, status.evidence);
     const cause =
       status.error?.message ??
       `container ${containerName} was started again, and has exited ${exitText(lastFailure)}`;
-    return { serviceName, message: [cause, ...output].join('\n  ') };
+    return { serviceName, message: withLastOutput(cause, task) };
   });
+}
+
+/** Describes each of these services that has a route, but whose containers have all ended with 0. */
+export function endedServers(
+  view: View,
+  services: readonly ServiceObject[],
+): { readonly serviceName: string; readonly message: string }[] {
+  return services.flatMap((service) => {
+    const containers = isRouted(service) ? containersOf(view, service) : [];
+    const [first] = containers;
+    if (first === undefined || !containers.every((one) => one.isDone)) return [];
+    const cause = `container ${first.containerName} has exited with code 0, so nothing answers on its route`;
+    return { serviceName: service.name, message: withLastOutput(cause, first) };
+  });
+}
+
+function withLastOutput(cause: string, { containerName, status }: TaskObject): string {
+  const output = status.evidence === undefined ? [] : evidenceLines(containerName, status.evidence);
+  return [cause, ...output].join('\n  ');
 }
 
 export function isAnythingUp(view: View, projectName: string, release: Release): boolean {

@@ -23,6 +23,7 @@ import { mainFailure } from '../revisions/failure-output.ts';
 import { slowStopMsOf } from '../updates/slow-stops.ts';
 import { isReady } from '../updates/readiness.ts';
 import {
+  endedServers,
   failedRetries,
   isAnythingUp,
   retriesJudgedAtMs,
@@ -83,11 +84,8 @@ export function stepRelease(
       routesCheckedAtMs(graph, release, services),
     );
     if (provenMs > nowMs) return { changes: [], wakeAtMs: provenMs };
-    const [crashed] = failedRetries(view, projectName, release);
-    if (crashed !== undefined && !isAnythingUp(view, projectName, release)) {
-      const error = { code: 'CLUSTER_TASK_FAILED', message: crashed.message, hint: null };
-      return fail({ error, serviceName: crashed.serviceName, wasDownBefore: true });
-    }
+    const down = causeOfDownService(view, projectName, { release, services });
+    if (down !== null) return fail(down);
     const { trial } = release;
     return note({
       state: 'succeeded',
@@ -107,6 +105,26 @@ export function stepRelease(
   return fail({ error: { code: 'DAEMON_TIMEOUT', message, hint: null } });
 }
 
+/** A service that is down fails a run if the run has changed it, or if nothing else runs. */
+function causeOfDownService(
+  view: View,
+  projectName: string,
+  { release, services }: { readonly release: Release; readonly services: readonly ServiceObject[] },
+): Cause | null {
+  const ended = release.commit === undefined ? [] : endedServers(view, services);
+  const changed = ended.find((one) => changedBy(view, release).includes(one.serviceName));
+  const down = changed ?? failedRetries(view, projectName, release)[0] ?? ended[0];
+  if (down === undefined || (changed === undefined && isAnythingUp(view, projectName, release)))
+    return null;
+  const error = { code: 'CLUSTER_TASK_FAILED', message: down.message, hint: null };
+  return { error, serviceName: down.serviceName, wasDownBefore: changed === undefined };
+}
+
+function changedBy(view: View, release: Release): readonly string[] {
+  const previous = get(view, 'revision', release.previousId ?? '');
+  return previous === undefined ? release.services : changedSince(view, previous);
+}
+
 /** Only the services that the release changes count. */
 function hasCrashLoop(
   view: View,
@@ -116,9 +134,9 @@ function hasCrashLoop(
     nowMs,
   }: { readonly graph: ProjectGraph; readonly release: Release; readonly nowMs: number },
 ): boolean {
-  const previous = get(view, 'revision', release.previousId ?? '');
-  const changed = previous === undefined ? release.services : changedSince(view, previous);
-  return changed.some((name) => graph.tasks.get(name)?.some((task) => isCrashing(task, nowMs)));
+  return changedBy(view, release).some((name) =>
+    graph.tasks.get(name)?.some((task) => isCrashing(task, nowMs)),
+  );
 }
 
 /** The other services return at once, and don't wait until the failed one has been rolled back. */
