@@ -1,8 +1,14 @@
 import { mapOf, number, object, optional, text } from '../base/shape.ts';
 import { type Collection, collection } from './record.ts';
 
-/** `pin`: `REPOSITORY@DIGEST`. Without it, builds take the node's image. `askedMs`: when the registry was last asked. */
-export type BasePin = { readonly pin?: string | undefined; readonly askedMs: number };
+export type BasePin = {
+  /** `REPOSITORY@DIGEST`. Without it, builds take the node's image. */
+  readonly pin?: string | undefined;
+  /** When the registry was last asked. */
+  readonly askedMs: number;
+  /** For a tag of the user: the image that had it on the server at that time. */
+  readonly taggedId?: string | undefined;
+};
 
 /** By tag: the images that the builds of one application start from. */
 export type BaseImages = Readonly<Record<string, BasePin>>;
@@ -10,7 +16,7 @@ export type BaseImages = Readonly<Record<string, BasePin>>;
 /** By application. */
 export const baseImageRecords: Collection<BaseImages> = collection(
   'base-images',
-  mapOf(object({ pin: optional(text), askedMs: number })),
+  mapOf(object({ pin: optional(text), askedMs: number, taggedId: optional(text) })),
 );
 
 /** In a `build` section: its bases get their fixes, if their tags name a Debian release. */

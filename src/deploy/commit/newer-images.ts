@@ -1,6 +1,6 @@
 import { inspectRemoteImage } from '../../api/image-transfers.ts';
-import { pinServiceImages } from '../../api/images.ts';
-import { AppError, isAppError, messageOf } from '../../base/app-error.ts';
+import { inspectImage, pinServiceImages, type WantedImage } from '../../api/images.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import { familiarPullName } from '../../base/image-reference.ts';
 import {
@@ -17,13 +17,15 @@ import { imageNameOf } from '../../model/services/names.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { Access } from '../access.ts';
 import { basesOf } from '../build/built-bases.ts';
-import type { Reporting } from '../events.ts';
+import type { DeployEvent, Reporting } from '../events.ts';
 import { imagesToPull, pullWithLogins } from '../images.ts';
 import type { LoadedProject } from '../load-project.ts';
 
 /* Asks registries for newer images: daily for the bases that Flotilla has chosen, and for all with `--pull`. */
 
 type Base = { readonly tag: string; readonly platform: string | undefined; readonly isRenewed: boolean };
+
+type ServerImage = { readonly Id: string; readonly RepoDigests: readonly string[] };
 
 const answerMsMax = 10_000;
 
@@ -58,23 +60,69 @@ async function* chooseBase(
   access: Access,
 ): Reporting<BasePin | undefined> {
   const [known, askedMs, isAsked] = [job.bases?.[tag], job.startedMs, job.inputs?.pull === true];
-  if (!isAsked && !(isRenewed && isRenewalDue(known, askedMs))) return known;
+  if (!isAsked && !isRenewed) return yield* keepOwnBase(tag, known, access);
+  if (!isAsked && !isRenewalDue(known, askedMs)) return known;
+  const tagged = await imageOnServer(tag, access);
   try {
     const pin = `${repositoryOf(tag)}@${await digestInRegistry(tag, access)}`;
-    if (pin === known?.pin) return { pin, askedMs };
+    const chosen = { pin, askedMs, taggedId: isRenewed ? undefined : tagged?.Id };
+    if (pin === known?.pin) return chosen;
     yield { kind: 'note', text: `The base image ${tag} ${known?.pin ? 'has moved to' : 'is'} ${pin}` };
     // A registry may name the digest, and then refuse the download.
     const images = [{ reference: pin, platform, policy: 'missing' } as const];
     if (job.buildNode === undefined) for await (const _ of pullWithLogins({ images }, access));
-    return { pin, askedMs };
+    return chosen;
   } catch (error) {
     if (!isAppError(error) || access.signal?.aborted === true) throw error;
-    const message = `the newest ${tag} can't be pulled: ${error.reasons[0]?.message ?? messageOf(error)}`;
+    const message = `the newest ${tag} can't be pulled: ${reasonOf(error)}`;
+    if (isAsked && known?.pin === undefined && isOnlyOnServer(tag, tagged)) {
+      yield keptImageWarning(tag, error);
+      return undefined;
+    }
     if (isAsked)
       throw new AppError({ code: error.code, message, hint: 'try again, or deploy without --pull' });
     yield { kind: 'warning', message: `${message}; the build goes on with the former image` };
     return { ...known, askedMs };
   }
+}
+
+/** Keeps the digest that `--pull` has got for a tag of the user, until somebody moves that tag on the server. */
+async function* keepOwnBase(
+  tag: string,
+  known: BasePin | undefined,
+  access: Access,
+): Reporting<BasePin | undefined> {
+  if (known?.pin === undefined) return undefined;
+  const tagged = await imageOnServer(tag, access);
+  const hasMoved = tagged !== null && tagged.Id !== known.taggedId;
+  const text = hasMoved
+    ? `The server's ${tag} has changed since the last --pull, so the build starts from that image`
+    : `The base image ${tag} stays at ${known.pin}. To ask for a newer one: flotilla deploy --pull`;
+  yield { kind: 'note', text };
+  return hasMoved ? undefined : known;
+}
+
+async function imageOnServer(name: string, { client }: Access): Promise<ServerImage | null> {
+  try {
+    return await client.call(inspectImage, { name });
+  } catch (error) {
+    if (isAppError(error)) return null;
+    throw error;
+  }
+}
+
+/** Whether an image was built or loaded on the server, so that no registry has to know it. */
+function isOnlyOnServer(tag: string, image: ServerImage | null): boolean {
+  return image !== null && !image.RepoDigests.some((one) => repositoryOf(one) === repositoryOf(tag));
+}
+
+function keptImageWarning(tag: string, error: AppError): DeployEvent {
+  const message = `${tag} stays as it was made on the server, because it can't be pulled: ${reasonOf(error)}`;
+  return { kind: 'warning', message };
+}
+
+function reasonOf(error: AppError): string {
+  return error.reasons[0]?.message ?? error.message;
 }
 
 async function digestInRegistry(tag: string, { client, logins, signal }: Access): Promise<string> {
@@ -118,6 +166,23 @@ export async function* pullServiceImages(project: Project, access: Access): Repo
     all.flatMap(([name, one]) => (added.includes(name) ? [] : one)),
     'always',
   ).filter((one) => one.policy === 'always' && !built.includes(familiarPullName(one.reference)));
+  const local: WantedImage[] = [];
+  for (const one of images)
+    if (isOnlyOnServer(one.reference, await imageOnServer(one.reference, access))) local.push(one);
+  yield* pull(
+    images.filter((one) => !local.includes(one)),
+    access,
+  );
+  for (const one of local)
+    try {
+      yield* pull([one], access);
+    } catch (error) {
+      if (!isAppError(error) || access.signal?.aborted === true) throw error;
+      yield keptImageWarning(one.reference, error);
+    }
+}
+
+async function* pull(images: readonly WantedImage[], access: Access): Reporting {
   for await (const event of pullWithLogins({ images }, access))
     yield { kind: 'progress', step: 'pull', event };
 }
