@@ -37,6 +37,7 @@ const uploadRequest = object({
   trialMs: optional(trialDuration),
   options: optional(appOptions),
   included: optional(listOf(text)),
+  ignoredMounts: optional(listOf(text)),
   inputs: optional(runInputs),
   logins: optional(listOf(registryLogin)),
 });
@@ -52,7 +53,6 @@ const uploadEvent = variants('kind', {
     run: gitRun,
     revision: optional(integer),
     isFirst: optional(flag),
-    servicesDown: optional(listOf(text)),
     urls: listOf(text),
     ports: listOf(object({ service: text, port: integer })),
   }),

@@ -32,6 +32,8 @@ export type ProjectSource = ReadContext &
   ProjectFlags & {
     /** Missing: the files are those of a shell, here or on another machine. */
     readonly origin?: StatedOrigin;
+    /** The mounted paths whose files have not come along, because Git ignores them. */
+    readonly ignoredMounts?: readonly string[] | undefined;
     /** How many images are built at a time; missing: all. */
     readonly buildsMax?: number | undefined;
     /** Variables for every container and build. Those of a service take precedence. */

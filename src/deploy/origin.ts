@@ -9,8 +9,8 @@ export type Origin = {
   readonly directory: 'node' | 'remote' | 'snapshot';
   /** The files are a developer's own, so databases and env files stay behind. */
   readonly withholdsData: boolean;
-  /** What a read-only mount without files means. `stop`: an error if the running version has files there. */
-  readonly emptyMount: 'allow' | 'warn' | 'stop';
+  /** Whether a read-only mount without files is reported. */
+  readonly namesEmptyMounts: boolean;
   /** How a missing path gets to the server. */
   readonly toSend: (path: string) => string;
 };
@@ -25,35 +25,53 @@ const toInclude = (path: string): string =>
   `commit it; or, if Git ignores it: flotilla deploy --include ${path}`;
 
 const origins: Readonly<Record<StatedOrigin | 'shell' | 'deployer' | 'remote', Origin>> = {
-  shell: { files: 'disk', directory: 'node', withholdsData: false, emptyMount: 'allow', toSend: toAdd },
-  deployer: { files: 'disk', directory: 'node', withholdsData: true, emptyMount: 'warn', toSend: toAdd },
-  remote: { files: 'disk', directory: 'remote', withholdsData: true, emptyMount: 'warn', toSend: toAdd },
+  shell: {
+    files: 'disk',
+    directory: 'node',
+    withholdsData: false,
+    namesEmptyMounts: false,
+    toSend: toAdd,
+  },
+  deployer: {
+    files: 'disk',
+    directory: 'node',
+    withholdsData: true,
+    namesEmptyMounts: true,
+    toSend: toAdd,
+  },
+  remote: {
+    files: 'disk',
+    directory: 'remote',
+    withholdsData: true,
+    namesEmptyMounts: true,
+    toSend: toAdd,
+  },
   upload: {
     files: 'disk',
     directory: 'snapshot',
     withholdsData: false,
-    emptyMount: 'stop',
+    namesEmptyMounts: true,
     toSend: toInclude,
   },
   push: {
     files: 'disk',
     directory: 'snapshot',
     withholdsData: false,
-    emptyMount: 'stop',
+    namesEmptyMounts: true,
     toSend: toCommit,
   },
   editor: {
     files: 'typed',
     directory: 'snapshot',
     withholdsData: false,
-    emptyMount: 'warn',
+    namesEmptyMounts: true,
     toSend: toAdd,
   },
   revision: {
     files: 'revision',
     directory: 'snapshot',
     withholdsData: false,
-    emptyMount: 'allow',
+    namesEmptyMounts: false,
     toSend: toAdd,
   },
 };

@@ -11,6 +11,7 @@ import {
   struct,
   text,
 } from '../base/shape.ts';
+import { firstOf } from '../base/units.ts';
 import type { AppOptions } from './app-options.ts';
 import { type Collection, collection } from './record.ts';
 import { type UploadKind, uploadKinds } from './revisions/upload-kind.ts';
@@ -240,6 +241,11 @@ export function requestAfterPoll(
   return isKnown ? null : { trigger: 'poll', commit };
 }
 
+/** Names the services that are down after a run. A deployed run has this as its message. */
+export function downText(services: readonly string[]): string {
+  return `${firstOf(services, 10)} ${services.length === 1 ? 'is' : 'are'} down`;
+}
+
 /** How a run ends that finds the commit of the last one: a failure stays a failure. null: the commit is new. */
 export function repeatedEnd(
   runs: readonly GitRun[],
@@ -336,6 +342,8 @@ export type CommitJob = {
   readonly formerVariables?: Readonly<Record<string, string>> | undefined;
   /** The ignored paths that `flotilla deploy` sends. */
   readonly included?: readonly string[] | undefined;
+  /** Relative to `dir`: the mounted paths whose files have not come along, because Git ignores them. */
+  readonly ignoredMounts?: readonly string[] | undefined;
   readonly bases?: BaseImages | undefined;
   readonly startedMs: number;
 };

@@ -71,7 +71,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/daemon': ['e2e/product/{shutdown,lost-store,crash}', 'e2e/cluster/lab', 'e2e/rootless/*'],
   'src/deploy': [
-    'e2e/product/{deploy-inputs,deploy-module,deploy-results,fullstack,large-contexts}',
+    'e2e/product/{deploy-inputs,deploy-module,deploy-results,fullstack,large-contexts,push-results}',
     'e2e/cluster/deploy-election',
   ],
   'src/{deploy/commit,init}': ['e2e/product/generated*', 'e2e/releases/*-pushes*', 'releases/*'],

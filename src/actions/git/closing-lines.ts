@@ -1,12 +1,19 @@
 import { humanDuration } from '../../base/units.ts';
-import { failedRetries } from '../../cluster/decide/releases/crashed-services.ts';
+import { failedRetries, servicesDownAfter } from '../../cluster/decide/releases/crashed-services.ts';
 import type { View } from '../../cluster/state/view.ts';
+import { downText } from '../../model/git.ts';
 import type { Release } from '../../model/revisions/release.ts';
 
-/** What the log of a run says after its release has succeeded. */
-export function closingLines(view: View, project: string, release: Release): string[] {
+/** What a run says after its release has succeeded: the last lines of its log, and a message if a service is down. */
+export function closingOf(
+  view: View,
+  project: string,
+  release: Release,
+): { readonly lines: readonly string[]; readonly message?: string } {
   const { isUnchanged, trial } = release;
   const lines = failedRetries(view, project, release).map((one) => `warning: ${one.message}`);
+  const down = servicesDownAfter(view, project, release);
+  if (down.length > 0) lines.push(`warning: ${downText(down)}; to see why: flotilla status ${project}`);
   if (isUnchanged === true)
     lines.push('Nothing has changed: the services have these images, files and settings already');
   if (trial !== undefined)
@@ -14,5 +21,5 @@ export function closingLines(view: View, project: string, release: Release): str
       `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if its containers keep crashing or ` +
         'stay unhealthy, this version is taken back where its data allows that',
     );
-  return lines;
+  return { lines, ...(down.length > 0 && { message: downText(down) }) };
 }

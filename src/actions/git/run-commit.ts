@@ -43,7 +43,7 @@ import { getFiles, type RunFiles } from './run-files.ts';
 import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
 import type { RunJob } from '../../model/source-jobs.ts';
-import { closingLines } from './closing-lines.ts';
+import { closingOf } from './closing-lines.ts';
 import { storeBases } from './store-bases.ts';
 import type { BaseImages } from '../../model/base-images.ts';
 
@@ -138,15 +138,16 @@ export class CommitRun {
     const ended = await this.#attempt().catch((error: unknown) => this.#endAfter(error));
     if (this.#term.aborted) return;
     const release = ended.state === 'deployed' ? this.#presentRelease() : undefined;
-    if (release?.state === 'succeeded')
-      for (const line of closingLines(this.#parts.queries.view(), project, release)) this.log.add(line);
+    const { lines = [], ...closing } =
+      release?.state === 'succeeded' ? closingOf(this.#parts.queries.view(), project, release) : {};
+    for (const line of lines) this.log.add(line);
     await storeBases(this.#parts, project, {
       bases: this.#bases,
       isDeployed: ended.state === 'deployed',
     });
     await this.#endSettlement(ended);
     await this.#tidyImages();
-    await this.#store({ ending: undefined, ...ended, endedMs: clock.nowMs() });
+    await this.#store({ ending: undefined, ...ended, ...closing, endedMs: clock.nowMs() });
     if (ended.state !== 'deployed' && ended.state !== 'failed') return;
     audit.note({
       ...(isOfRepository(run)
@@ -204,7 +205,7 @@ export class CommitRun {
 
   async #deploy(
     place: Record<'jail' | 'dir' | 'commit', string>,
-    { logins = [], inputs }: RunFiles,
+    { logins = [], inputs, ignoredMounts }: RunFiles,
     prepared: IdleProcess,
   ): Promise<End> {
     this.#stop.signal.throwIfAborted();
@@ -234,6 +235,7 @@ export class CommitRun {
           kind: 'run',
           ...job,
           inputs,
+          ignoredMounts,
           jail: place.jail,
           logins: [...logins, ...(settings.logins ?? [])],
           env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() },

@@ -1,4 +1,10 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
+import { isWithin, relativePath } from '../../base/absolute-path.ts';
+import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
+import { gitEnvironment } from '../../engine/build/fetch-git.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
+import { ignoredPaths } from '../../os/paths/checkout-files.ts';
+import { includedRecords } from './records.ts';
 import type { GitRun } from '../../model/git.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { fetchCommit } from './fetch-commit.ts';
@@ -13,6 +19,8 @@ export type RunFiles = {
   readonly commit: string;
   /** Whether the next run can start from these files. */
   readonly isReusable: boolean;
+  /** The mounted paths whose files have not come along, because Git ignores them. */
+  readonly ignoredMounts: readonly string[] | undefined;
   /** From a repository: what the record of the run lacks, and the key of the server. */
   readonly fetched?: Partial<GitRun>;
   readonly knownHosts?: string;
@@ -42,7 +50,7 @@ export async function getFiles(
     () => parts.senders.get(senderKey(places.project, upload.id)),
     waiting,
   );
-  const { logins, inputs } = sender.request;
+  const { logins, inputs, ignoredMounts } = sender.request;
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
@@ -51,7 +59,7 @@ export async function getFiles(
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
     );
-  return { commit, isReusable: true, sizeBytes, logins, inputs };
+  return { commit, isReusable: true, sizeBytes, logins, inputs, ignoredMounts };
 }
 
 async function fromRepository(
@@ -67,5 +75,21 @@ async function fromRepository(
   const { commit, subject, tag } = fetched;
   if (tag !== undefined) log.add(`Tag ${tag}`);
   log.add(`Commit ${commit.slice(0, 12)}: ${subject}`);
-  return { commit, isReusable: ref === undefined && !hasSubmodules, fetched, knownHosts };
+  const ignoredMounts = await ignoredMountsOf(parts, places);
+  return { commit, isReusable: ref === undefined && !hasSubmodules, fetched, knownHosts, ignoredMounts };
+}
+
+/** Lists the paths that the running version mounts, and that the commit ignores or only `--include` has sent. */
+async function ignoredMountsOf({ queries }: Context, { project, dir }: Places): Promise<string[]> {
+  const { source, mounted = {} } = storedRevision(queries.view(), project, null) ?? {};
+  if (source == null) return [];
+  const top = source.checkoutDir ?? source.workingDir;
+  const paths = Object.keys(mounted)
+    .filter((one) => filledPathOf(one) === null && one !== top && isWithin(top, one))
+    .map((one) => relativePath(top, one));
+  const included = queries.record(includedRecords, project)?.value ?? [];
+  return [
+    ...paths.filter((path) => included.some((one) => isWithin(`/${one}`, `/${path}`))),
+    ...(await ignoredPaths(dir, paths, { env: gitEnvironment, isSnapshot: true })),
+  ];
 }

@@ -33,7 +33,11 @@ export function isMachineGiven(env: Env): boolean {
 }
 
 /** The file in which Flotilla keeps something of its own beside Docker's contexts. */
-export function ownFileOf(env: Env, part: 'links' | 'managers' | 'tokens', key: string): string {
+export function ownFileOf(
+  env: Env,
+  part: 'includes' | 'links' | 'managers' | 'tokens',
+  key: string,
+): string {
   return `${dirname(dockerConfigPath(env))}/flotilla/${part}/${sha256Hex(key)}.json`;
 }
 

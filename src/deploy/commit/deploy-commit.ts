@@ -41,6 +41,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     cwd: dir,
     checkoutDir: dir,
     origin: job.isUpload === true ? 'upload' : 'push',
+    ignoredMounts: job.ignoredMounts?.map((one) => `${dir}/${one}`),
     env: { ...job.inputs?.variables, FLOTILLA_COMMIT: commit },
     variables: job.variables,
     override: job.override,

@@ -2,9 +2,11 @@ import { firstOf } from '../../base/units.ts';
 import type { CommitJob } from '../../model/git.ts';
 import { isLoaderVariable } from '../../model/run-inputs.ts';
 import type { LoadedProject } from '../load-project.ts';
+import { variableHint } from '../variable-hint.ts';
 
 /** Names what a run was given, or what the running version had, and what now reaches no service. */
-export function droppedInputs(job: CommitJob, { found, environment }: LoadedProject): string[] {
+export function droppedInputs(job: CommitJob, loaded: LoadedProject): string[] {
+  const { found, environment } = loaded;
   const { projectName, variables, testVariables, formerVariables = {}, included = [] } = job;
   const given = Object.keys(job.inputs?.variables ?? {});
   const unused = Object.keys(variables).filter(
@@ -38,7 +40,7 @@ export function droppedInputs(job: CommitJob, { found, environment }: LoadedProj
       lost,
       (list) =>
         `the running version was deployed with its own value for ${list}, and this one gets another. ` +
-        'To give it one: flotilla deploy --var KEY=VALUE',
+        variableHint(lost, loaded),
     ),
     ...warning(
       job.isUpload === true ? [] : included,

@@ -3,7 +3,7 @@ import { inspectNode, listNodes } from '../../api/nodes.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { isNameOfFile, type ReadMount, sourcesOf, projectDirOf } from '../../model/data/mount-kinds.ts';
-import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
+import { pathExistsSync } from '../../os/sync-files.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
@@ -13,9 +13,9 @@ import { hasError, invalidProject, withSources } from '../project-error.ts';
 import type { Answer, Offer } from './sending.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
-import { namesIn } from '../../os/compose-host.ts';
 import { joinParts, openArchive, hasList } from '../../os/packed-files.ts';
 import { runningRevision } from './laptop-files.ts';
+import { hasRealFiles } from './project-mounts.ts';
 import type { Origin } from '../origin.ts';
 import { limits } from '../../base/limits.ts';
 
@@ -99,7 +99,7 @@ async function unsentRemarks(
 /** Names the mounts that get no files. A writable one usually begins like that, unless it has the name of a file. */
 async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Promise<Remark[]> {
   const { loaded, origin, mounts } = reporter;
-  const readOnly = origin.emptyMount === 'allow' ? [] : sourcesOf(mounts, 'source');
+  const readOnly = origin.namesEmptyMounts ? sourcesOf(mounts, 'source') : [];
   const missing = findings.flatMap(({ offer: { path, entries }, answers }) =>
     entries.length === 0 && !pathExistsSync(path) && answers.every((one) => one.result?.wasEmpty)
       ? path
@@ -107,7 +107,9 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
   );
   const paths = [
     ...missing.filter((path) => isNameOfFile(path) || readOnly.includes(path)),
-    ...(origin.files === 'disk' ? readOnly.filter(hasOnlyPlaceholders) : []),
+    ...(origin.files === 'disk'
+      ? readOnly.filter((one) => pathExistsSync(one) && !hasRealFiles(one))
+      : []),
   ];
   const remarks: Remark[] = [];
   for (const path of paths) {
@@ -117,21 +119,17 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
       origin.directory === 'snapshot' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
         : origin.toSend(shellWord(relative(projectDirOf(loaded.deployment), path)));
-    const orEmpty = isNameOfFile(path) ? '' : `, or commit an empty ${shown}/.gitkeep`;
-    if (origin.emptyMount === 'stop' && missing.includes(path) && (await runsWithFiles(path, reporter)))
+    // Files that a commit has removed are meant to go.
+    if (loaded.source.ignoredMounts?.includes(path) === true && (await runsWithFiles(path, reporter)))
       remarks.push({
         path,
         severity: 'error',
-        message: `the project lacks ${shown}, so the mount would lose the files that it has now`,
-        hint: `${hint}; if they should go, remove the mount${orEmpty}`,
+        message: `Git ignores what ${shown} holds, so the mount would lose the files that it has now`,
+        hint: `${hint}; if they should go, remove the mount`,
       });
     else remarks.push({ path, severity: 'warning', message, hint });
   }
   return remarks;
-}
-
-function hasOnlyPlaceholders(path: string): boolean {
-  return statFileSync(path)?.isDirectory === true && namesIn(path).isSubsetOf(placeholders);
 }
 
 /** Whether the running revision has a copy of this path with real files. */

@@ -11,6 +11,9 @@ import type { LoadedProject } from '../load-project.ts';
 import type { Mount } from '../../model/project.ts';
 import type { Access } from '../access.ts';
 import type { Origin } from '../origin.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
+import { entriesIn } from '../../os/compose-host.ts';
+import { statFileSync } from '../../os/sync-files.ts';
 
 export type Mounting = Pick<
   Deployment,
@@ -68,5 +71,14 @@ export function partlyWritten(mounts: readonly ReadMount[]): Map<string, string[
     sourcesOf(mounts, 'project-data')
       .filter((path) => written.every((one) => !isWithin(one, path)))
       .map((path) => [path, outermost.filter((one) => isWithin(path, one))]),
+  );
+}
+
+/** Whether a path is a file, or a directory with more than placeholders somewhere below it. */
+export function hasRealFiles(path: string): boolean {
+  const found = statFileSync(path);
+  if (found?.isDirectory !== true) return found != null;
+  return entriesIn(path).some((one) =>
+    one.isDirectory() ? hasRealFiles(`${path}/${one.name}`) : !placeholders.has(one.name),
   );
 }

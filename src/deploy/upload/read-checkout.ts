@@ -25,6 +25,8 @@ export type Upload = Pick<UploadRequest, 'head'> & {
   readonly groups: readonly Group[];
   /** By name: what is sent in place of the files on the disk. */
   readonly contents: ReadonlyMap<string, Uint8Array>;
+  /** The ignored files that only travel because of `--include`. */
+  readonly includedFiles: readonly string[];
   readonly warnings: readonly string[];
 };
 
@@ -65,6 +67,7 @@ export async function readCheckout(
     directory,
     groups: groupsOf(entries, sha256Of),
     contents,
+    includedFiles: ignored.names,
     head: head === null ? undefined : { ...head, hasChanges: head.hasChanges || hasChanges },
     warnings: [
       ...warning('databases and env files are not sent', [...withheld]),

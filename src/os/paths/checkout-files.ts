@@ -43,11 +43,43 @@ const lfsPointer = 'version https://git-lfs.github.com/spec/v1\n';
 export async function unignoredFiles(dir: string, env: Environment): Promise<CheckoutFiles | null> {
   if (hasRepository(dir)) return listFiles(dir, env, []);
   if (!pathExistsSync(join(dir, '.gitignore'))) return null;
-  // Git only reads `.gitignore` for a repository, so it gets an empty one elsewhere.
+  return withEmptyRepository(dir, env, (flags) => listFiles(dir, env, flags));
+}
+
+/**
+ * Lists those of the paths that Git ignores, or all of whose files it would ignore. They need not exist.
+ * `isSnapshot`: only the directory's own `.gitignore` files count. A path that Git can't judge counts as not ignored.
+ */
+export async function ignoredPaths(
+  dir: string,
+  paths: readonly string[],
+  { env, isSnapshot = false }: { readonly env: Environment; readonly isSnapshot?: boolean },
+): Promise<string[]> {
+  if (paths.length === 0) return [];
+  const check = async (flags: readonly string[]): Promise<string[]> => {
+    const ignored: string[] = [];
+    for (const path of paths) {
+      // With the slash, `dist/` and `dist/*` match, too. Git ends with 1 if nothing does.
+      const words = [...flags, 'check-ignore', '--no-index', '--quiet', '--', `./${path}/`];
+      if ((await git(dir, env, words).catch(() => null)) !== null) ignored.push(path);
+    }
+    return ignored;
+  };
+  return !isSnapshot && hasRepository(dir)
+    ? check([])
+    : withEmptyRepository(dir, env, check).catch(() => []);
+}
+
+/** Git only reads `.gitignore` for a repository, so this gives it an empty one elsewhere. */
+async function withEmptyRepository<T>(
+  dir: string,
+  env: Environment,
+  work: (flags: readonly string[]) => Promise<T>,
+): Promise<T> {
   const gitDir = mkdtempSync(join(tmpdir(), 'flotilla-git-'));
   try {
     await git(dir, env, ['init', '--quiet', '--bare', '--template=', gitDir]);
-    return await listFiles(dir, env, [`--git-dir=${gitDir}`, '--work-tree=.']);
+    return await work([`--git-dir=${gitDir}`, '--work-tree=.']);
   } finally {
     rmSync(gitDir, { recursive: true, force: true });
   }

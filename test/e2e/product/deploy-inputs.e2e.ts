@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { laptopOf } from './laptop.ts';
@@ -12,11 +13,20 @@ usePrivateRegistry(
   () => world.dir,
   (host) => void (registry = host),
 );
-afterAll(() => world.run('compose -p shop down -v -t 0'.split(' ')), 60_000);
+afterAll(async () => {
+  for (const name of ['shop', 'site', 'local'])
+    await world.run(`compose -p ${name} down -v -t 0`.split(' '));
+}, 60_000);
 
 const ok = async (line: string, options = {}) =>
   (await world.ok(line.split(' '), options)).stdout.trim();
 const read = (service: string, path: string) => ok(`exec shop-${service}-1 cat ${path}`);
+const idle = {
+  image: 'busybox',
+  command: 'sleep 1d',
+  stop_signal: 'KILL',
+  healthcheck: { test: 'true', interval: '1s' },
+};
 const dockerfile = (more = '') => ({
   Dockerfile: `FROM ${registry}/base\nRUN cat /proc/sys/kernel/random/uuid >/built\n${more}`,
 });
@@ -40,7 +50,12 @@ test('variables and files that reach nothing are named', async () => {
     healthcheck: { test: 'true', interval: '1s' },
   };
   const services = {
-    web: { ...common, build: '.', volumes: ['./dist:/www:ro', './conf:/conf:ro'] },
+    web: {
+      ...common,
+      build: '.',
+      volumes: ['./dist:/www:ro', './conf:/conf:ro'],
+      environment: { CODE: '${CODE:-}' },
+    },
     api: { ...common, image: `${registry}/api:\${TAG:-latest}` },
     redis: {
       ...common,
@@ -50,6 +65,7 @@ test('variables and files that reach nothing are named', async () => {
     },
   };
   world.setEnv('TAG', 'v2');
+  world.setEnv('CODE', 'hush');
   laptop = laptopOf(world, 'shop', {
     ...dockerfile(),
     'compose.yaml': JSON.stringify({ services, volumes: { data: {} } }),
@@ -60,14 +76,17 @@ test('variables and files that reach nothing are named', async () => {
   });
   await ok('env set shop KEY=1');
   const output = await laptop.ok('deploy');
+  expect(output).toMatch(/^(?![^]*--var CODE)[^]*env set .*CODE=VALUE, with --secret/);
   for (const text of ['stored variables: KEY', '--var TAG', '--include dist', '--include conf/dist'])
     expect(output).toContain(text);
+  // The warning comes before the build, and again after it.
+  expect(output).toMatch(/stored variables: KEY[^]*RUN cat[^]*stored variables: KEY/);
   await ok('env rm shop KEY');
 }, 180_000);
 
 test('an included path is remembered, and its mount is not emptied', async () => {
   await laptop.ok('deploy --include dist --include conf/dist');
-  const again = await laptop.ok('deploy --var TAG=latest');
+  const again = await laptop.ok('deploy --var TAG=latest --var CODE=');
   expect(again).toContain('Nothing has changed');
   expect(again).not.toContain('warning');
   expect(await laptop.run('deploy --include=')).toEqual({
@@ -75,6 +94,37 @@ test('an included path is remembered, and its mount is not emptied', async () =>
     output: expect.stringContaining('would lose'),
   });
   expect(await read('web', '/www/page')).toBe('hello');
+}, 180_000);
+
+test("a remembered path doesn't send the ignored files of a colleague who has not named it", async () => {
+  const files = { 'compose.yaml': JSON.stringify({ services: { web: idle } }), '.gitignore': 'dist' };
+  const own = laptopOf(world, 'site', { ...files, 'dist/page': '' });
+  await own.ok('deploy --include dist');
+  const other = laptopOf(world, 'site', { ...files, 'dist/dump.sql': '' }, { seenAt: '/srv' });
+  expect(await other.run('deploy -p site')).toEqual({
+    code: 1,
+    output: expect.stringMatching(/^(?![^]*Sending)[^]*of yours: dist\/dump.sql[^]*--include dist/),
+  });
+  await other.ok('deploy -p site --include dist');
+  await other.ok('deploy -p site --include=');
+}, 180_000);
+
+test('a mount may become empty on purpose, but not because Git ignores its files', async () => {
+  const web = { ...idle, volumes: ['./www:/www:ro', './conf:/conf:ro'] };
+  const files = {
+    'compose.yaml': JSON.stringify({ services: { web } }),
+    'www/a.html': '',
+    'conf/a': '',
+  };
+  const site = laptopOf(world, 'site', files);
+  await site.ok('deploy');
+  site.write({ 'conf/a': null });
+  expect(await site.ok('deploy')).toContain('no files in ./conf');
+  site.write({ 'www/.gitkeep': '', '.git/info/exclude': '*.html' });
+  execFileSync('git', ['rm', '-qf', '--cached', 'www/a.html'], { cwd: site.dir });
+  expect(await site.run('deploy')).toEqual({ code: 1, output: expect.stringContaining('would lose') });
+  site.write({ 'www/a.html': null });
+  expect(await site.ok('deploy')).toContain('no files in ./www');
 }, 180_000);
 
 test('a tag belongs to its revision', async () => {
@@ -109,4 +159,22 @@ test('--pull renews all but the added database, moves no tag of a base, and a fa
     'one',
   ]);
   expect(await ok(`run --rm ${registry}/base cat /version`)).toBe('one');
+}, 180_000);
+
+test("a base that --pull has chosen is named, and gives way when the server's tag is moved", async () => {
+  expect(await laptop.ok('deploy')).toMatch(/base:latest stays at .*@sha256/);
+  await ok(`build -t ${registry}/base .`, {
+    cwd: world.project({ Dockerfile: 'FROM busybox\nCOPY version /', version: 'three' }),
+  });
+  expect(await laptop.ok('deploy')).toContain('has changed since the last --pull');
+  expect(await read('web', '/version')).toBe('three');
+}, 180_000);
+
+test('--pull keeps the images that only the server has', async () => {
+  const image = `${registry}/unpublished`;
+  await ok(`build -t ${image} .`, { cwd: world.project({ Dockerfile: 'FROM busybox\nENV OWN=1' }) });
+  const services = { web: { ...idle, image: undefined, build: '.' }, api: { ...idle, image } };
+  const files = { 'compose.yaml': JSON.stringify({ services }), Dockerfile: `FROM ${image}` };
+  const output = await laptopOf(world, 'local', files).ok('deploy --pull');
+  expect(output.match(/stays as it was made on the server/g)).toHaveLength(2);
 }, 180_000);

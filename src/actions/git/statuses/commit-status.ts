@@ -39,7 +39,7 @@ export function stateOf(run: GitRun): CommitStatus['state'] {
 export function descriptionOf(run: GitRun): string {
   const texts = {
     running: 'is deploying this commit',
-    deployed: 'has deployed this commit',
+    deployed: `has deployed this commit${run.message === undefined ? '' : ', but a service is down'}`,
     failed: run.hasFailedTrial === true ? 'was deployed, and has then failed its trial' : 'has failed',
     stopped: `was ${stateText(run)}`,
   };

@@ -21,7 +21,6 @@ import { type Sender, senderKey } from './senders.ts';
 import { usualTrialMs } from '../../../model/revisions/trial.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 import { includedProblem, runInputsProblem } from '../../../model/run-inputs.ts';
-import { servicesDownAfter } from '../../../cluster/decide/releases/crashed-services.ts';
 
 type Input = { readonly project: string; readonly id: string; readonly body: UploadRequest };
 
@@ -172,9 +171,6 @@ function endOf(context: ManagerContext, project: string, run: GitRun): UploadEve
   );
   const revision = workingRevision(queries.view(), project)?.number;
   const release = queries.get('project', project)?.release;
-  const result = release?.state === 'succeeded' && {
-    isFirst: release.previousId === null,
-    servicesDown: servicesDownAfter(queries.view(), project, release),
-  };
+  const result = release?.state === 'succeeded' && { isFirst: release.previousId === null };
   return { kind: 'ended', run, revision, ...result, urls: urlsOfApplication(context, project), ports };
 }

@@ -26,8 +26,9 @@ import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
 import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
 import { otherTargetNotes } from '../../application/other-target.ts';
 import { note } from '../../remote/announce.ts';
-import { includedPaths, runInputsOf } from './run-inputs.ts';
-import { leftOutWarnings } from './left-out.ts';
+import { acceptIncluded, checkIncluded, includedPaths } from './included-paths.ts';
+import { runInputsOf } from './run-inputs.ts';
+import { findLeftOut } from './left-out.ts';
 import { showLastLines } from '../../application/last-lines.ts';
 
 /** Variables, the permits of the files and those of a build may each be missing in turn. */
@@ -101,16 +102,25 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   await checkName(context, checkout, code);
   const origin = await checkOrigin(context, checkout, known);
   noteOptions(context, project, code);
+  if (included === undefined) checkIncluded(context, checkout, { paths: code.included ?? [], upload });
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const order = { upload, code, inputs: given.inputs };
-  for (const text of await leftOutWarnings(context, checkout, order))
+  const { warnings, ignoredMounts } = await findLeftOut(context, checkout, order);
+  for (const text of warnings)
     await context.err.write(`warning: ${plainLine(forShell(context, text))}\n`);
   const envFiles = textList(options['envFile']);
   if (options['dryRun'] === true)
     return (await import('./dry-run.ts')).printDryRun(context, checkout, { ...order, envFiles });
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
-  const settings = { ...given, files, included, logins };
+  if (included !== undefined) acceptIncluded(context, checkout, included);
+  const settings = {
+    ...given,
+    files,
+    included,
+    logins,
+    ...(ignoredMounts.length > 0 && { ignoredMounts }),
+  };
   const end = await runUntilDeployed(context, checkout, {
     upload,
     settings,
@@ -160,14 +170,8 @@ function pathInCheckout(path: string, { directory }: Checkout): string {
   return inside;
 }
 
-function successText(
-  project: string,
-  { revision, urls, ports, host, servicesDown = [] }: RunEnd,
-): string {
-  const caveat =
-    servicesDown.length === 0
-      ? ''
-      : `, but ${servicesDown.join(', ')} ${servicesDown.length === 1 ? 'is' : 'are'} down`;
+function successText(project: string, { revision, urls, ports, host, run }: RunEnd): string {
+  const caveat = run.message === undefined ? '' : `, but ${run.message}`;
   const addresses = [...urls, ...ports.map(({ service, port }) => `${host}:${port} (${service})`)];
   return [
     `Deployed ${project}${revision === undefined ? '' : ` as revision ${revision}`}${caveat}`,

@@ -63,6 +63,10 @@ async function follow(
       }
       throw new AppError({ code: 'WIRE_LOST', message: 'the daemon has ended its response early' });
     } catch (error) {
+      // A leader of version 0.6 doesn't guard such mounts. The user has not asked for that, so it can go on without.
+      const { ignoredMounts, ...settings } = order.settings;
+      if (ignoredMounts !== undefined && isAppError(error, 'DAEMON_UNKNOWN_KEY'))
+        return follow(context, { ...order, settings }, { signal, onQueued });
       if (run === undefined || signal.aborted || !isAppError(error) || !interruptions.test(error.code))
         throw error;
       const delayMs = retryDelaysMs[failures];

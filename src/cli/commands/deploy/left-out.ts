@@ -6,11 +6,13 @@ import { shellWord } from '../../../base/shell-word.ts';
 import { firstOf } from '../../../base/units.ts';
 import { lastOf } from '../../../deploy/events.ts';
 import type { LoadedProject } from '../../../deploy/load-project.ts';
-import { isOfProject, mountsOf } from '../../../deploy/mounts/project-mounts.ts';
+import { hasRealFiles, isOfProject, mountsOf } from '../../../deploy/mounts/project-mounts.ts';
 import type { Upload } from '../../../deploy/upload/read-checkout.ts';
+import { sourcesOf } from '../../../model/data/mount-kinds.ts';
 import { placeholders } from '../../../model/data/sent-files.ts';
 import { isLoaderVariable, type RunInputs } from '../../../model/run-inputs.ts';
 import { entriesIn } from '../../../os/compose-host.ts';
+import { ignoredPaths } from '../../../os/paths/checkout-files.ts';
 import type { Target } from '../../application/application.ts';
 import { composeFilesOf } from '../../application/check-name.ts';
 import { orNull } from '../../application/or-null.ts';
@@ -22,18 +24,23 @@ type Order = {
   readonly inputs: RunInputs | undefined;
 };
 
-/** Names what the compose files would get on this machine, but not on the server: variables, and mounted files. */
-export async function leftOutWarnings(
+/** `ignoredMounts`: the read-only mounts that get no files because Git ignores them. */
+export type LeftOut = Readonly<Record<'warnings' | 'ignoredMounts', readonly string[]>>;
+
+const nothing: LeftOut = { warnings: [], ignoredMounts: [] };
+
+/** Finds what the compose files would get on this machine, but not on the server: variables, and mounted files. */
+export async function findLeftOut(
   context: CliContext,
   target: Target,
   { upload, code, inputs }: Order,
-): Promise<string[]> {
+): Promise<LeftOut> {
   const { name: project, directory } = target;
   const files = await composeFilesOf(target, code);
   // Loading takes time, so it needs a word that can lead to a variable or a mount.
   const isLead = (word: string): boolean =>
     ['volumes', 'include', 'extends'].includes(word) || context.env[word] !== undefined;
-  if (!files.some(({ text }) => text.match(/\w+/g)?.some(isLead))) return [];
+  if (!files.some(({ text }) => text.match(/\w+/g)?.some(isLead))) return nothing;
   const stored = (await (await context.daemon()).call(listVariables, { project }).catch(orNull)) ?? {};
   const source = {
     cwd: directory,
@@ -55,7 +62,7 @@ export async function leftOutWarnings(
   const loaded = await lastOf(
     loadGenerating(source, { services: [], skipsEnvFiles: true }, { client: null }),
   ).catch(orNull);
-  if (loaded === null) return [];
+  if (loaded === null) return nothing;
   const isLeftOut = (name: string): boolean =>
     context.env[name] !== undefined &&
     context.env[name] !== stored[name]?.value &&
@@ -66,31 +73,57 @@ export async function leftOutWarnings(
   const flags = [...(code.included ?? []), ...paths.slice(0, 1)].map(
     (one) => `--include ${shellWord(relative(context.cwd, join(directory, one)))}`,
   );
+  const { variableHint } = await import('../../../deploy/variable-hint.ts');
   const warnings: string[] = [];
   if (names.length > 0)
     warnings.push(
       `the compose files use ${firstOf(names)}, but your shell's variables are not sent. ` +
-        `For this version: flotilla deploy --var ${names[0]}; for all: flotilla env set ${project} ${names[0]}`,
+        variableHint(names, loaded),
     );
   if (paths.length > 0)
     warnings.push(
       `these ignored directories are mounted, but not sent: ${firstOf(paths)}. To send one: flotilla deploy ${flags.join(' ')}`,
     );
-  return warnings;
+  return { warnings, ignoredMounts: await ignoredMountsOf(context, loaded, { upload, code }) };
+}
+
+/** Lists the read-only mounts without sent files that have files here, or whose path Git ignores. */
+async function ignoredMountsOf(
+  { env }: CliContext,
+  { deployment }: LoadedProject,
+  { upload, code: { included = [] } }: Omit<Order, 'inputs'>,
+): Promise<string[]> {
+  const { directory } = upload;
+  const tops = sourcesOf(mountsOf(deployment), 'source').map((one) => relative(directory, one));
+  if (tops.length === 0) return [];
+  const withCode = pathsWithCode(upload);
+  const empty = tops.filter(
+    (path) =>
+      !withCode.has(path) &&
+      !path.startsWith('..') &&
+      !withParents(path).some((one) => included.includes(one)),
+  );
+  const filled = empty.filter((path) => hasRealFiles(join(directory, path)));
+  const others = empty.filter((path) => !filled.includes(path));
+  return [...filled, ...(await ignoredPaths(directory, others, { env }))];
+}
+
+/** Lists the sent files that are no placeholders, and their directories. */
+function pathsWithCode({ groups }: Upload): Set<string> {
+  const names = groups.flatMap((one) => one.entries.map(({ name }) => name));
+  return new Set(['', ...names.filter((one) => !placeholders.has(basename(one))).flatMap(withParents)]);
 }
 
 /** Lists the directories that stay behind in mounts whose other files travel. The run names the empty mounts. */
-function unsentInMounts({ deployment }: LoadedProject, { directory, groups }: Upload): string[] {
+function unsentInMounts({ deployment }: LoadedProject, upload: Upload): string[] {
+  const { directory, groups } = upload;
   const tops = mountsOf(deployment)
     .filter(isOfProject)
     .map((one) => relative(directory, one.source));
   if (tops.length === 0) return [];
   const names = groups.flatMap((one) => one.entries.map(({ name }) => name));
   const sent = new Set(['', ...names.flatMap(withParents)]);
-  const withCode = new Set([
-    '',
-    ...names.filter((one) => !placeholders.has(basename(one))).flatMap(withParents),
-  ]);
+  const withCode = pathsWithCode(upload);
   const dirs = new Set(tops.filter((one) => withCode.has(one)));
   const unsent: string[] = [];
   for (const dir of dirs)

@@ -1,5 +1,4 @@
-import { relative, resolve, sep } from 'node:path';
-import { includedProblem, type RunInputs, runInputsProblem } from '../../../model/run-inputs.ts';
+import { type RunInputs, runInputsProblem } from '../../../model/run-inputs.ts';
 import { textList, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
@@ -20,18 +19,6 @@ export function runInputsOf({ options }: Parsed, { env }: CliContext): RunInputs
   const problem = runInputsProblem(inputs);
   if (problem !== null) throw usage(problem);
   return Object.keys(inputs).length === 0 ? undefined : inputs;
-}
-
-/** Makes the paths of `--include` relative to the directory that is sent. Errors: CLI_USAGE. */
-export function includedPaths(
-  typed: readonly string[],
-  { cwd }: CliContext,
-  directory: string,
-): string[] {
-  const paths = typed.map((one) => relative(directory, resolve(cwd, one)).replaceAll(sep, '/'));
-  const problem = includedProblem(paths);
-  if (problem !== null) throw usage(problem);
-  return paths;
 }
 
 /** What a dry run says about the inputs. */

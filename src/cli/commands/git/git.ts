@@ -249,14 +249,15 @@ async function printLog(
       await context.out.write(`${plainLine(runLineForShell(context, event.text))}\n`);
       continue;
     }
-    const { state } = event.run;
+    const { state, message } = event.run;
     if (input.follow && (state === 'failed' || state === 'superseded'))
       throw new AppError({
         code: 'DAEMON_GIT_FAILED',
         message: `the run ${failureText(event.run)}`,
       });
+    const caveat = state === 'deployed' && message !== undefined ? `, but ${plainLine(message)}` : '';
     await context.err.write(
-      `${await titleOf(context, input.project, event.run)}: ${stateText(event.run)}\n`,
+      `${await titleOf(context, input.project, event.run)}: ${stateText(event.run)}${caveat}\n`,
     );
   }
 }
