@@ -369,3 +369,32 @@ test('a rollback that has failed is to be repeated, and needs no correction', ()
     },
   ]);
 });
+
+describe('a run', () => {
+  function run(shop, services) {
+    shop.up({ ...deployment(services, { options: { isAtomic: true } }), commit: 'c' });
+    shop.settle(2000);
+    return shop.release;
+  }
+  const site = (version) => ({
+    site: service({ image: `site:${version}`, 'x-ingress': [{ host: 'a.example', port: 80 }] }),
+  });
+
+  test('retries neither a job that has ended well, nor a service that a person has stopped', () => {
+    const shop = new Shop();
+    shop.decide((view) =>
+      decideStop(view, { projectName: 'shop', services: ['worker'], stopGraceMs: null }),
+    );
+    shop.settle();
+    const { state, retried } = run(shop, shopOf(1));
+    expect([state, retried]).toEqual(['succeeded', undefined]);
+  });
+
+  test('fails if a routed service that it has changed ends with 0, but not if it has left that alone', () => {
+    const shop = new Shop();
+    shop.behaviours['site:1'] = { exits: 0 };
+    expect(run(shop, { ...shopOf(1), ...site(1) }).failure.error.message).toContain('nothing answers');
+    shop.deploy({ ...shopOf(1), ...site(1) });
+    expect(run(shop, { ...shopOf(2), ...site(1) }).state).toBe('succeeded');
+  });
+});

@@ -132,3 +132,13 @@ test('a key in the directory of a tool for development is not reported', async (
   expect((await run({ ...server, ...files })).warnings).toContain('has a secret key');
   expect((await run({ 'package.json': withTool, ...files })).warnings).toBe('');
 });
+
+test('the warning about a key stays until the service gets the stored variable', async () => {
+  const variables = { KEY: { value: 'x' } };
+  const withService = (more) => ({
+    'compose.yaml': { services: { web: { build: '.', ...more } } },
+    'a.js': "session({ secret: process.env.KEY || 'cat' })",
+  });
+  expect((await run(withService({}), { variables })).warnings).toContain('`env_file: .env`');
+  expect((await run(withService({ env_file: '.env' }), { variables })).warnings).toBe('');
+});
