@@ -15,9 +15,9 @@ export function variableHint(names: readonly string[], { deployment, files }: Lo
   });
   const inImages = new Set(images.flatMap((one) => one.match(/(?<=\$\{?)\w+/g) ?? []));
   const [tag, other] = [names.find((one) => inImages.has(one)), names.find((one) => !inImages.has(one))];
-  const store = `flotilla env set ${deployment.project.name} ${other}=VALUE, with --secret for a password`;
+  const store = `flotilla env set ${deployment.project.name} ${other}=VALUE`;
   return [
     ...(tag === undefined ? [] : [`To give this version its image: flotilla deploy --var ${tag}=VALUE`]),
-    ...(other === undefined ? [] : [`To store a value: ${store}`]),
-  ].join('. ');
+    ...(other === undefined ? [] : [`To store a value (add --secret for a password): ${store}`]),
+  ].join('; ');
 }

@@ -76,7 +76,7 @@ test('variables and files that reach nothing are named', async () => {
   });
   await ok('env set shop KEY=1');
   const output = await laptop.ok('deploy');
-  expect(output).toMatch(/^(?![^]*--var CODE)[^]*env set .*CODE=VALUE, with --secret/);
+  expect(output).toMatch(/^(?![^]*--var CODE)[^]*--secret.*env set .*CODE=VALUE/);
   for (const text of ['stored variables: KEY', '--var TAG', '--include dist', '--include conf/dist'])
     expect(output).toContain(text);
   // The warning comes before the build, and again after it.
