@@ -1,4 +1,4 @@
-import { basename, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { inspectNode, listNodes } from '../../api/nodes.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
@@ -13,6 +13,7 @@ import { hasError, invalidProject, withSources } from '../project-error.ts';
 import type { Answer, Offer } from './sending.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
+import { namesIn } from '../../os/compose-host.ts';
 import { joinParts, openArchive, hasList } from '../../os/packed-files.ts';
 import { runningRevision } from './laptop-files.ts';
 import { hasRealFiles } from './project-mounts.ts';
@@ -120,16 +121,26 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
         : origin.toSend(shellWord(relative(projectDirOf(loaded.deployment), path)));
     // Files that a commit has removed are meant to go.
-    if (loaded.source.ignoredMounts?.includes(path) === true && (await runsWithFiles(path, reporter)))
+    const isIgnored = loaded.source.ignoredMounts?.includes(path) === true;
+    const isDropped = isIgnored || (loaded.source.isJailed === true && isBehindBrokenLink(path));
+    const cause = isIgnored
+      ? `Git ignores what ${shown} holds`
+      : `the link to ${shown} leads to no file of the project`;
+    if (isDropped && (await runsWithFiles(path, reporter)))
       remarks.push({
         path,
         severity: 'error',
-        message: `Git ignores what ${shown} holds, so the mount would lose the files that it has now`,
+        message: `${cause}, so the mount would lose the files that it has now`,
         hint: `${hint}; if they should go, remove the mount`,
       });
     else remarks.push({ path, severity: 'warning', message, hint });
   }
   return remarks;
+}
+
+function isBehindBrokenLink(path: string): boolean {
+  if (pathExistsSync(path)) return false;
+  return namesIn(dirname(path)).has(basename(path)) || isBehindBrokenLink(dirname(path));
 }
 
 /** Whether the running revision has a copy of this path with real files. */
