@@ -86,6 +86,8 @@ export type PreparedDeployment = Deployment & {
   /** The databases that nodes have found in data which a new writer would share: see `ContestedData`. */
   readonly foundDatabases?: readonly string[];
   readonly harmFacts?: HarmFacts | undefined;
+  /** By the places that a new PostgreSQL would open: each directory in it with a database, and its major version. */
+  readonly postgresVersions?: ReadonlyMap<string, readonly (readonly [string, string])[]>;
   /** See `DeploymentRecord`. */
   readonly spared?: readonly string[];
   /** By the name of each service whose paths were looked for: see `ServiceObject`. */

@@ -19,7 +19,7 @@ export async function pullBeside(
   return { digest, present: databaseImageOf(present), next: databaseImageOf(next) };
 }
 
-export function databaseImageOf({ id, config: { env, volumes } }: ImageInfo): DatabaseImage {
+function databaseImageOf({ id, config: { env, volumes } }: ImageInfo): DatabaseImage {
   const pairs = env.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]);
   return { id, volumes, environment: Object.fromEntries(pairs) };
 }

@@ -1,5 +1,6 @@
 import { taskImageOf } from '../../agent/task-image.ts';
 import type { Engine } from '../../engine/engine.ts';
+import { postgresMajorOf } from '../../model/data/database-versions.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { TaskImage } from '../../model/task-object.ts';
 import type { Plan } from '../../model/plan.ts';
@@ -29,7 +30,8 @@ export async function withImageCommands(
     const { volumes = [], volumes_from: lenders = [] } = project.services[name] ?? {};
     if (volumes.length + lenders.length === 0 || Object.hasOwn(imageCommands, id)) continue;
     const image = await engine.images.get(id);
-    if (image !== null) imageCommands[id] = taskImageOf(image);
+    if (image !== null)
+      imageCommands[id] = { ...taskImageOf(image), postgresMajor: postgresMajorOf(image.config) };
   }
   return { ...deployment, imageCommands };
 }

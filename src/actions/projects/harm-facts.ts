@@ -1,4 +1,4 @@
-import { measureDataOnNode, tryLoginOnNode } from '../../api/needs.ts';
+import { measureDataOnNode, readPostgresVersionsOnNode, tryLoginOnNode } from '../../api/needs.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
 import {
@@ -6,6 +6,7 @@ import {
   type LoginChange,
   loginChangesOf,
 } from '../../cluster/decide/harms/login-changes.ts';
+import { newServersOf } from '../../cluster/decide/harms/other-versions.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
 import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
@@ -33,6 +34,32 @@ export async function findHarmFacts(
     ),
   ]);
   return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
+}
+
+/** Adds the versions of the files that a new PostgreSQL would open. A pull may call for further ones. */
+export async function withPostgresVersions(
+  parts: Parts,
+  deployment: PreparedDeployment,
+  signal: AbortSignal,
+): Promise<PreparedDeployment> {
+  const { queries } = parts;
+  const postgresVersions = new Map(deployment.postgresVersions);
+  for (const { name, place } of newServersOf(queries.view(), deployment)) {
+    const { source } = place;
+    if (postgresVersions.has(source)) continue;
+    const tasks = queries.tasks(deployment.project.name).filter((one) => one.serviceName === name);
+    const results = await askNodes(parts, {
+      nodes: nodesWithData(queries, source, tasks),
+      msMax: answerMsMax,
+      signal,
+      ask: (node, late) => node.call(readPostgresVersionsOnNode, { body: { source } }, late),
+    });
+    postgresVersions.set(
+      source,
+      [...answersOf(results).values()].flatMap((one) => Object.entries(one)),
+    );
+  }
+  return postgresVersions.size === 0 ? deployment : { ...deployment, postgresVersions };
 }
 
 async function measureBoth(
@@ -63,7 +90,7 @@ async function measureBoth(
 }
 
 /** Lists the node of a volume, or else the nodes of the tasks that mount it. */
-export function nodesWithData(
+function nodesWithData(
   queries: Parts['queries'],
   source: string,
   tasks: readonly TaskObject[],

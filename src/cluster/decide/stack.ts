@@ -73,6 +73,7 @@ import { keptCopies } from './docker-clients/kept-copies.ts';
 import { skippedWarnings, staysSkipped } from './releases/skipped-one-offs.ts';
 import { placedAfter } from './locations/placed-files.ts';
 import { checkRemainder, compareChange } from './harms/compare.ts';
+import { checkPostgresVersions } from './harms/other-versions.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -168,6 +169,7 @@ export function decideStack(
     ...refuse(project, selection.all),
     ...warnings,
     ...comparison.diagnostics,
+    ...checkPostgresVersions(view, deployment),
     ...checkNodeVersions(view, project, chosen),
     ...checkNames(view, deployment, chosen),
     ...chosen.flatMap(([name, spec]) => refuseReplicas(name, spec, replicasOf(name, spec, options))),

@@ -5,7 +5,10 @@ import type { Project, Service } from '../project.ts';
 import type { TaskImage } from '../task-object.ts';
 import { type Database, databaseNamed, databases, isDataDir, programOf } from './databases.ts';
 
-export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd' | 'volumes'>;
+export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd' | 'volumes'> & {
+  /** See `postgresMajorOf`. */
+  readonly postgresMajor?: string | undefined;
+};
 
 /** A service, with the command of its image if that is known. */
 export type ServiceFacts = {

@@ -1,3 +1,5 @@
+import { isEqual } from '../../base/record.ts';
+import type { ImageConfig } from '../container.ts';
 import { compareVersions } from '../node-version.ts';
 import type { DatabaseKind } from '../revisions/override.ts';
 
@@ -27,6 +29,12 @@ export function upgradeWayOf(kind: DatabaseKind, present: VersionFacts, next: Ve
   if (kind !== 'postgres') return 'in-place';
   const isSameMajor = from !== '' && from.split('.')[0] === to.split('.')[0];
   return isSameMajor && debianOf(present) === debianOf(next) ? 'in-place' : 'dump';
+}
+
+/** Returns the major version of an image that starts like the official PostgreSQL. Others may convert the files. */
+export function postgresMajorOf({ entrypoint, cmd, env }: ImageConfig): string | undefined {
+  if (!isEqual([entrypoint, cmd?.[0]], [['docker-entrypoint.sh'], 'postgres'])) return undefined;
+  return env.findLast((one) => one.startsWith('PG_MAJOR='))?.slice('PG_MAJOR='.length);
 }
 
 /** Returns the tag for a version. Without a variant of its own, it keeps the present one, such as `-trixie`. */

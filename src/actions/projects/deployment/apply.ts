@@ -11,6 +11,7 @@ import { confined } from './accept.ts';
 import { type DeploymentPlan, locate, pinned } from './plan.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 import { withImageCommands } from '../deployed-images.ts';
+import { withPostgresVersions } from '../harm-facts.ts';
 
 /** A deployment whose images are there, and are allowed. */
 export type Admitted = Omit<DeploymentPlan, 'checked'> & {
@@ -49,7 +50,8 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   // Containers may have written to the paths that were compared.
   const hasComparedPaths = planned.missingFiles?.length !== 0;
   const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
-  const present = await withImageCommands(context.engine, pinned({ ...plan, deployment: located }));
+  const withImages = await withImageCommands(context.engine, pinned({ ...plan, deployment: located }));
+  const present = await withPostgresVersions(context, withImages, caller.signal);
   const gate = await currentGateOf(context, caller);
   const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
   const hasUnlisted = (located.unlistedChanges ?? []).length > 0;

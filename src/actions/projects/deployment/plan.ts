@@ -22,7 +22,7 @@ import { fillKey } from '../../../model/data/file-keys.ts';
 import type { UnlistedChange } from '../../../model/data/placed-files.ts';
 import { unlistedPaths } from '../../../cluster/lower/project-files.ts';
 import { withImageCommands } from '../deployed-images.ts';
-import { findHarmFacts } from '../harm-facts.ts';
+import { findHarmFacts, withPostgresVersions } from '../harm-facts.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -47,7 +47,6 @@ export const allChecks: readonly Check[] = [
   surveyMachines,
   checkLinks,
   checkNeeds,
-  checkDatabaseVersions,
   checkImageVolumes,
   checkLeftDir,
   checkSplitPaths,
@@ -68,7 +67,7 @@ export async function* planDeployment(
   await choice.fromNodes();
   const withImages = await withImageCommands(context.engine, { ...located, images: choice.pins() });
   const deployment = {
-    ...withImages,
+    ...(await withPostgresVersions(context, withImages, caller.signal)),
     harmFacts: await findHarmFacts(context, withImages, caller.signal),
   };
   const checked = await createPacer(context.clock)(() => context.control.check(deployment));
@@ -213,18 +212,6 @@ function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
     settled: choice.settled(),
     moved: choice.moved(),
   });
-}
-
-async function* checkDatabaseVersions(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
-  const { context, caller, choice, deployment } = plan;
-  const hasPostgres = Object.values(deployment.project.services).some((one) =>
-    one.image?.includes('postgres'),
-  );
-  if (!hasPostgres || deployment.restoredFrom !== undefined) return;
-  // A single node has pulled its images by now.
-  if (context.queries.all('node').length < 2) await choice.fromNodes();
-  const { checkPostgresVersions } = await import('../../databases/other-version.ts');
-  yield* checkPostgresVersions({ context, deployment: pinned(plan), signal: caller.signal });
 }
 
 function checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {

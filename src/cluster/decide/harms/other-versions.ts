@@ -1,0 +1,80 @@
+import { cleanPath } from '../../../base/clean-path.ts';
+import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { parseImageName } from '../../../base/image-reference.ts';
+import { isEqual } from '../../../base/record.ts';
+import { select } from '../../../graph/selection.ts';
+import { addedDatabaseOf } from '../../../model/data/added-database.ts';
+import { serverFilesIn } from '../../../model/data/database-server.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import type { Service } from '../../../model/project.ts';
+import { allOf, servicesOfProject, type View } from '../../state/view.ts';
+import { placesWrittenInFile, placeText, type WrittenPlace } from '../locations/written-places.ts';
+import { problem } from '../stack-objects.ts';
+import { onlyWarns } from './compare.ts';
+
+/** A PostgreSQL that would open the files of a place for the first time. */
+export type NewServer = {
+  readonly name: string;
+  readonly spec: Service;
+  readonly major: string;
+  readonly place: WrittenPlace;
+};
+
+/** Refuses to start PostgreSQL on the files of another major version. Docker's commands get a warning. */
+export function checkPostgresVersions(view: View, deployment: PreparedDeployment): Diagnostic[] {
+  if (deployment.postgresVersions === undefined) return [];
+  return newServersOf(view, deployment).flatMap((server) => {
+    const { name, spec, major, place } = server;
+    const found = versionsFor(server, deployment);
+    if (found.length === 0 || found.includes(major)) return [];
+    const way =
+      addedDatabaseOf(name, spec) !== null && Number(major) > Number(found[0])
+        ? `to upgrade: flotilla database upgrade -p ${deployment.project.name} --to ${major}`
+        : 'for another version, see "Update the database" in docs/guide/databases.md';
+    return problem({
+      severity: onlyWarns(deployment) ? 'warning' : 'error',
+      code: 'CLUSTER_DATABASE_VERSION',
+      path: `services.${name}.image`,
+      message: `PostgreSQL ${major} can't read the files of version ${found[0]} in ${placeText(place)}`,
+      hint: `use an image of version ${found[0]}; ${way}`,
+    });
+  });
+}
+
+/** Lists the servers whose image or mounts would change. A restore brings its own files. */
+export function newServersOf(view: View, deployment: PreparedDeployment): NewServer[] {
+  const { project, options, images, imageCommands, restoredFrom } = deployment;
+  if (restoredFrom !== undefined) return [];
+  const present = new Map(servicesOfProject(view, project.name).map((one) => [one.name, one]));
+  const { all } = select(project, { services: options.services, withDependencies: !options.noDeps });
+  return all.flatMap((name) => {
+    const [spec, id, before] = [project.services[name], images?.[name]?.id, present.get(name)];
+    if (spec?.volumes === undefined || spec.entrypoint != null) return [];
+    if (id !== undefined && before?.image?.id === id && isEqual(before.spec.volumes, spec.volumes))
+      return [];
+    const imageCommand = imageCommands?.[id ?? ''];
+    const major = imageCommand === undefined ? majorOfTag(view, spec) : imageCommand.postgresMajor;
+    if (major === undefined) return [];
+    return placesWrittenInFile(view, project, name)
+      .filter(
+        (place) => serverFilesIn({ projectName: project.name, spec, imageCommand }, place) !== null,
+      )
+      .map((place) => ({ name, spec, major, place }));
+  });
+}
+
+/** Reads the version from the official image's tag. In a cluster, only the nodes that run an image pull it. */
+function majorOfTag(view: View, { image = '', build }: Service): string | undefined {
+  const parsed = parseImageName(image);
+  if (!parsed.ok || !parsed.value.path.endsWith('library/postgres') || build !== undefined)
+    return undefined;
+  return allOf(view, 'node').length > 1 ? /^\d\d/.exec(parsed.value.tag ?? '')?.[0] : undefined;
+}
+
+/** Lists the versions of the files that a server would find. With its own PGDATA, it only looks there. */
+function versionsFor({ spec, place }: NewServer, { postgresVersions }: PreparedDeployment): string[] {
+  const own = spec.environment?.['PGDATA'];
+  return (postgresVersions?.get(place.source) ?? []).flatMap(([dir, version]) =>
+    own == null || cleanPath(own) === cleanPath(`${place.target}/${dir}`) ? version : [],
+  );
+}
