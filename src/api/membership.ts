@@ -288,8 +288,8 @@ export const announceShutdown = operation({
   summary:
     "Say that the calling node's machine is shutting down, so that its containers move. With `isStopping`, those " +
     'that remain leave the rotation. `dnsTtlMs`: for how long DNS may still send visitors to the node. ' +
-    'With `hasStoppedWriters`, its data gets last standby copies. `copyingCount`: how many of these are still to come. ' +
-    "`uncopiedCount`: how many can't be made",
+    'With `hasStoppedWriters`, its data gets last standby copies. ' +
+    "`copyingCount`: how many of these are still to come. `uncopiedCount`: how many can't be made",
   body: message(object({ isStopping: flag, hasStoppedWriters: optional(flag) })),
   response: message(
     object({
