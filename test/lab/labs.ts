@@ -88,6 +88,16 @@ export const labs: Readonly<Record<string, LabRow>> = {
     short: ['ROUNDS=1'],
     isAlone: true,
   },
+  database: {
+    help:
+      'Take an added PostgreSQL through backups, a reboot, and an upgrade with power cuts: ' +
+      '[ONLY=rescue,reboot,upgrade] [CUTS=pattern] [FROM=commit] [KEEP=1]',
+    script: 'database/main.ts',
+    args: flags('only', 'cuts', 'from'),
+    needs: [haproxy, 'git=git'],
+    images: ['postgres-18'],
+    short: ['CUTS=Loading'],
+  },
   import: {
     help: 'Import from the real Docker, with a power cut and Ctrl-C at each step: [ONLY=name,…]',
     script: 'import/main.ts',

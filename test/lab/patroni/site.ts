@@ -99,13 +99,13 @@ export class Site {
     }
     if (role === 'etcd-leader') {
       const list = await this.run('compose -p shop exec -T etcd etcdctl endpoint status --cluster');
-      return this.#machineOf(`etcd-${/etcd(\d):2379(?:, [^,]*){3}, true/.exec(list)?.[1]}`);
+      return this.machineOf(`etcd-${/etcd(\d):2379(?:, [^,]*){3}, true/.exec(list)?.[1]}`);
     }
     const member = (await this.#patroniMembers()).find((one) => one.Role === patroniRoles[role]);
-    return this.#machineOf(`pg-${member?.Member.slice(2)}`);
+    return this.machineOf(`pg-${member?.Member.slice(2)}`);
   }
 
-  async #machineOf(replica: string): Promise<Machine> {
+  async machineOf(replica: string): Promise<Machine> {
     for (const one of this.members)
       if ((await one.ok(['ps', '--format', '{{.Names}}'])).split('\n').includes(`shop-${replica}`))
         return one;

@@ -9,9 +9,9 @@ import { shopPort } from './shop.ts';
 export type Visitor = ReturnType<typeof startVisitor>;
 
 /** Writes rows through every machine from outside, also through one that is cut off from the others. */
-export function startVisitor(lab: Lab) {
+export function startVisitor(lab: Lab, url = `http://shop:${shopPort}`) {
   const confirmed: { address: string; id: string; timeMs: number }[] = [];
-  const script = [join(import.meta.dirname, 'write-rows.ts'), String(shopPort)];
+  const script = [join(import.meta.dirname, 'write-rows.ts'), url];
   const addresses = lab.machines.map((one) => one.address);
   const child = spawn(
     'nsenter',

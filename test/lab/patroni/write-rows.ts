@@ -1,9 +1,12 @@
-// write-rows.ts PORT ADDRESS…: asks each address to write a row, twice a second, and prints `ADDRESS ID` for each row
-// that is confirmed. It ends with its standard input.
+// write-rows.ts URL ADDRESS…: asks the site at each address to write a row, twice a second, and prints `ADDRESS ID` for
+// each row that is confirmed. It ends with its standard input.
 import { randomUUID } from 'node:crypto';
-import { request } from 'node:http';
+import * as http from 'node:http';
+import * as https from 'node:https';
 
-const [port, ...addresses] = process.argv.slice(2);
+const [url, ...addresses] = process.argv.slice(2);
+const { protocol, hostname, port } = new URL(url);
+const { request } = protocol === 'https:' ? https : http;
 
 function write(host: string): void {
   const id = randomUUID();
@@ -11,6 +14,8 @@ function write(host: string): void {
   const options = {
     host,
     port,
+    headers: { host: hostname },
+    rejectUnauthorized: false,
     method: 'POST',
     path: `/${id}`,
     agent: false,
