@@ -90,6 +90,7 @@ export type PreparedDeployment = Deployment & {
   readonly postgresVersions?: ReadonlyMap<string, readonly (readonly [string, string])[]>;
   /** See `DeploymentRecord`. */
   readonly spared?: readonly string[];
+  readonly declinedPlaces?: readonly string[];
   /** By the name of each service whose paths were looked for: see `ServiceObject`. */
   readonly nodesWithFiles?: ReadonlyMap<string, readonly string[]>;
   /** Its revision's source if there is no `loadedFrom`. Absent: the present one stays. */

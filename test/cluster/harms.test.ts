@@ -83,6 +83,27 @@ test('a rollback keeps the only service with some data, also through a later cha
 });
 
 test.for([
+  ['the former one', 'a', 'db:b web:x'],
+  ['a new one', 'c', 'db:c web:x'],
+])(
+  'after a rollback has spared a database, its settings name %s of its volumes',
+  ([, key, expected]) => {
+    const facts = written({ a: 1, b: late });
+    const world = worldAfter(first, second, { ...first, ...rollback, ...facts });
+    world.up({ ...fileOf({ db: on(key), web: web('x') }), ...settings, ...facts });
+    expect(running(world)).toBe(expected);
+  },
+);
+
+test('another mount in the settings does not take a spared database back to its former volume', () => {
+  const facts = written({ a: 1, b: late });
+  const world = worldAfter(first, second, { ...first, ...rollback, ...facts });
+  const volumes = [...on('a').volumes, { type: 'volume', source: 'c', target: '/dumps' }];
+  world.up({ ...fileOf({ db: on('a', { volumes }), web: web('x') }), ...settings });
+  expect(running(world)).toBe('db:b web:x');
+});
+
+test.for([
   ['b', 'pg:b web:2'],
   ['a', 'db:a web:1'],
 ])('after a database was renamed and has volume %s, a rollback leaves %s', ([key, expected]) => {

@@ -140,6 +140,7 @@ function newRecord(
     restoredFrom,
     loadedFrom,
     spared = [],
+    declinedPlaces = [],
   }: PreparedDeployment,
   {
     deployed,
@@ -162,7 +163,7 @@ function newRecord(
     ...(run === undefined ? {} : { run: run.number }),
     ...(upload === undefined ? {} : { upload }),
     ...(restores === undefined ? {} : { restores }),
-    ...(spared.length === 0 ? {} : { spared }),
+    ...(spared.length === 0 ? {} : { spared, declinedPlaces }),
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
     ...(loadedFrom?.undelivered && { undelivered: loadedFrom.undelivered }),
     ...(options.isAtomic === true

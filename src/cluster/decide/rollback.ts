@@ -200,7 +200,15 @@ export function revisionProject(view: View, projectName: string, number: number)
 
 type ShownRecord = Omit<
   DeploymentRecord,
-  'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered' | 'failingBefore' | 'spared' | 'editedFiles'
+  | 'awaited'
+  | 'startedMs'
+  | 'log'
+  | 'error'
+  | 'undelivered'
+  | 'failingBefore'
+  | 'spared'
+  | 'declinedPlaces'
+  | 'editedFiles'
 >;
 
 export type RevisionSummary = ShownRecord & {
@@ -284,6 +292,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     undelivered: _undelivered,
     failingBefore: _failingBefore,
     spared: _spared,
+    declinedPlaces: _declinedPlaces,
     editedFiles: _editedFiles,
     error: _error,
     ...shown

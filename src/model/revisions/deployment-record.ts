@@ -25,6 +25,8 @@ export type DeploymentRecord = {
   readonly restores?: number;
   /** The parts that differ from its files, because a rollback has left them as they were: `services.db`. */
   readonly spared?: readonly string[];
+  /** The volumes and paths that its files give to the spared services, which did not get them. */
+  readonly declinedPlaces?: readonly string[];
   /** It has only changed these files, which containers mount in a shell's directory. No rollback writes there. */
   readonly editedFiles?: readonly string[];
   /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */

@@ -1,8 +1,9 @@
 import { select } from '../../../graph/selection.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
-import type { Service } from '../../../model/project.ts';
+import type { Project, Service } from '../../../model/project.ts';
 import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
 import { hasFailed } from '../revisions.ts';
 
 /** What runs, and what would run. */
@@ -50,7 +51,7 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
     select(project, { services: options.services, withDependencies: !options.noDeps }).all,
   );
   const history = revisionsOfProject(view, project.name).filter((one) => !hasFailed(one));
-  const spared = (redeploy && history[0]?.deployment?.spared) ?? [];
+  const spared = redeploy === undefined ? [] : stillSpared(view, { project, present, history });
   return {
     view,
     deployment,
@@ -60,4 +61,27 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
     spared,
     isRollbackOf: (path) => restores !== undefined || spared.includes(path),
   };
+}
+
+/** Lists the spared parts of the running revision, without the services that the new settings give another place. */
+function stillSpared(
+  view: View,
+  {
+    project,
+    present,
+    history,
+  }: Pick<ComparedChange, 'present' | 'history'> & { readonly project: Project },
+): string[] {
+  const { spared = [], declinedPlaces = [] } = history[0]?.deployment ?? {};
+  const isMoved = (service: ServiceObject): boolean => {
+    const written = placesWritten(view, service).map((one) => one.source);
+    const next = placesWrittenInFile(view, project, service.name).map((one) => one.source);
+    return (
+      next.some((source) => !declinedPlaces.includes(source) && !written.includes(source)) &&
+      declinedPlaces.every((source) => !next.includes(source) || written.includes(source))
+    );
+  };
+  return spared.filter(
+    (path) => !present.some((one) => path === `services.${one.name}` && isMoved(one)),
+  );
 }

@@ -4,6 +4,7 @@ import type { PreparedDeployment } from '../../../model/deployment.ts';
 import { routesOf } from '../../../model/ingress/routes.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
+import { placesWrittenInFile } from '../locations/written-places.ts';
 import { problem } from '../stack-objects.ts';
 import { changeOf, type Harm } from './change.ts';
 import { hiddenData } from './hidden-data.ts';
@@ -35,6 +36,9 @@ export function compareChange(view: View, deployment: PreparedDeployment): Compa
     deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, {
       ...deployment,
       spared,
+      declinedPlaces: [...change.next.keys()]
+        .filter((name) => spared.includes(`services.${name}`))
+        .flatMap((name) => placesWrittenInFile(view, deployment.project, name).map((one) => one.source)),
     }),
     diagnostics: [...ofData, ...lockouts(change, spared)].map(asVerdict),
   };
