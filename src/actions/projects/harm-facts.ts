@@ -1,11 +1,8 @@
 import { measureDataOnNode, readPostgresVersionsOnNode, tryLoginOnNode } from '../../api/needs.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
-import {
-  type Login,
-  type LoginChange,
-  loginChangesOf,
-} from '../../cluster/decide/harms/login-changes.ts';
+import { type LoginChange, loginChangesOf } from '../../cluster/decide/harms/login-changes.ts';
+import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { newServersOf } from '../../cluster/decide/harms/other-versions.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
 import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
@@ -105,21 +102,26 @@ async function isRejected(
   { task, family, before, after }: LoginChange,
   signal: AbortSignal,
 ): Promise<boolean> {
+  return (
+    (await tryLogin(parts, { task, family, login: after }, signal)) === 'rejected' &&
+    (await tryLogin(parts, { task, family, login: before }, signal)) === 'accepted'
+  );
+}
+
+/** Asks the database server of a task whether it accepts a login. */
+export async function tryLogin(
+  parts: Parts,
+  { task, family, login }: Pick<LoginChange, 'task' | 'family'> & { readonly login: Login },
+  signal: AbortSignal,
+): Promise<'accepted' | 'rejected' | 'unclear'> {
   // The official image of PostgreSQL trusts its loopback address.
-  const server = {
-    containerId: task.containerId,
-    family,
-    host: task.attachments[0]?.ip ?? '127.0.0.1',
-  };
+  const host = task.attachments[0]?.ip ?? '127.0.0.1';
+  const body = { containerId: task.containerId, family, host, ...login };
   const [result] = await askNodes(parts, {
     nodes: parts.queries.all('node').filter(({ id }) => id === task.nodeId),
     msMax: answerMsMax,
     signal,
-    ask: async (node, late) => {
-      const verdictOn = (login: Login): Promise<string> =>
-        node.call(tryLoginOnNode, { body: { ...server, ...login } }, late);
-      return (await verdictOn(after)) === 'rejected' && (await verdictOn(before)) === 'accepted';
-    },
+    ask: (node, late) => node.call(tryLoginOnNode, { body }, late),
   });
-  return result?.kind === 'answer' && result.answer;
+  return result?.kind === 'answer' ? result.answer : 'unclear';
 }

@@ -14,6 +14,7 @@ import { checkInput } from '../data-steps/repository.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
 import { checkVolume, groupOf } from './backup.ts';
+import { checkLogins } from './check-logins.ts';
 import {
   type Command,
   holding,
@@ -136,6 +137,7 @@ export async function restoreVolumeFrom(
     },
   );
   await restarted(command, stopped, revision);
+  await checkLogins(command, stopped);
 }
 
 /** The containers run until the files are complete. One exchange replaces them all, so this needs no record. */

@@ -1,6 +1,6 @@
-import { sourceOfRevision } from '../revisions/kept-source.ts';
 import type { ComparedChange, Harm } from './change.ts';
 import { type LoginChange, loginChangesOf } from './login-changes.ts';
+import { commandToStoreAgain } from './logins.ts';
 
 /** Finds the new logins that a database has rejected. `spared`: the parts that stay as they are. */
 export function lockouts(change: ComparedChange, spared: readonly string[]): Harm[] {
@@ -49,19 +49,7 @@ function brokenUrls({ next }: ComparedChange, { service, before, after, clients 
 }
 
 function wayBack({ view, deployment, history }: ComparedChange, { before }: LoginChange): string {
-  for (const revision of history) {
-    const names = Object.entries(sourceOfRevision(view, revision)?.stored ?? {}).flatMap(
-      ([name, value]) =>
-        (value === before.password || value.includes(`:${before.password}@`)) &&
-        deployment.loadedFrom?.stored[name] !== value
-          ? name
-          : [],
-    );
-    if (names.length > 0)
-      return (
-        'put the stored value back: ' +
-        `flotilla env set -p ${revision.projectName} --from-revision ${revision.number} ${names.join(' ')}`
-      );
-  }
-  return 'keep the present one';
+  const wanted = { password: before.password, stored: deployment.loadedFrom?.stored ?? {} };
+  const command = history.map((one) => commandToStoreAgain(view, one, wanted)).find(Boolean);
+  return command == null ? 'keep the present one' : `put the stored value back: ${command}`;
 }

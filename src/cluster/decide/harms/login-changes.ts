@@ -1,4 +1,3 @@
-import { bytesFromBase64 } from '../../../base/base64.ts';
 import { isEqual } from '../../../base/record.ts';
 import { dumpOf } from '../../../model/backups/backup-key.ts';
 import { recipeOf } from '../../../model/backups/recipes/recipes.ts';
@@ -12,9 +11,7 @@ import { factsOf } from '../locations/service-facts.ts';
 import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
 import { volumeKeysOf } from '../stack-refs.ts';
 import type { ComparedChange } from './change.ts';
-
-/** An empty `database` means any. */
-export type Login = Readonly<Record<'user' | 'password' | 'database', string>>;
+import { decoded, type Login, loginOf, type Settings, storedSettings } from './logins.ts';
 
 type NewLogin = { readonly before: Login; readonly after: Login; readonly clients: readonly string[] };
 
@@ -27,9 +24,6 @@ export type LoginChange = NewLogin & {
   /** A server would run on the present files, under this service's name or another. */
   readonly keepsFiles: boolean;
 };
-
-/** A version of a service. `read` returns a secret in base64, by its key in the compose file. */
-type Settings = { readonly spec: Service; readonly read: (key: string) => string | undefined };
 
 /** The texts of a service that may have a login: those that it has, and those that it would gain. */
 type Client = { readonly name: string; readonly known: string[]; readonly gained: string[] };
@@ -45,7 +39,7 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const spec = next.get(nextName);
     if (task === undefined || spec === undefined) return [];
     const clients = clientsOf(change).filter(({ name }) => name !== nextName);
-    const versions = [presentSettings(change, service), nextSettings(change, nextName, spec)] as const;
+    const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     const ofUrls = clients
       .flatMap((one) => byUrls(one, [service.name, nextName]))
@@ -70,13 +64,8 @@ function byServerVariables(
     clients,
   }: { readonly versions: readonly [Settings, Settings]; readonly clients: Client[] },
 ): NewLogin[] {
-  return accounts.flatMap(({ users, passwords, databases = [], defaultUser = '', isOfRecipe }) => {
-    const loginOf = (settings: Settings): Login => ({
-      user: valueOf(settings, users) ?? defaultUser,
-      password: valueOf(settings, passwords) ?? '',
-      database: valueOf(settings, databases) ?? '',
-    });
-    const [before, after] = [loginOf(versions[0]), loginOf(versions[1])];
+  return accounts.flatMap((account) => {
+    const [before, after] = [loginOf(versions[0], account), loginOf(versions[1], account)];
     if (isEqual(before, after) || [before, after].some((one) => !one.user || !one.password)) return [];
     const getting = (key: keyof Login): string[] => {
       if (after[key] === before[key] || after[key] === '') return [];
@@ -89,7 +78,8 @@ function byServerVariables(
       );
     };
     const names = new Set([...getting('user'), ...getting('password'), ...getting('database')]);
-    if (isOfRecipe === true && hasRecipe(deployment.project, versions[1].spec)) names.add('its backups');
+    if (account.isOfRecipe === true && hasRecipe(deployment.project, versions[1].spec))
+      names.add('its backups');
     if (names.size === 0) return [];
     return {
       before: { ...before, database: '' },
@@ -124,14 +114,10 @@ function loginInUrl(text: string, hosts: readonly string[]): Login | null {
 function clientsOf(change: ComparedChange): Client[] {
   return [...change.next].map(([name, spec]) => {
     const running = change.present.find((one) => one.name === name);
-    const known = running === undefined ? [] : textsOf(presentSettings(change, running));
+    const known = running === undefined ? [] : textsOf(storedSettings(change.view, running));
     const gained = textsOf(nextSettings(change, name, spec)).filter((text) => !known.includes(text));
     return { name, known, gained };
   });
-}
-
-function presentSettings({ view }: ComparedChange, { spec, refs }: ServiceObject): Settings {
-  return { spec, read: (key) => get(view, 'secret', refs.secrets[key] ?? '')?.dataBase64 };
 }
 
 function nextSettings({ view, deployment }: ComparedChange, name: string, spec: Service): Settings {
@@ -166,21 +152,6 @@ function hasRecipe(project: Project, spec: Service): boolean {
     .some((dump) => recipeOf(dump) !== null);
 }
 
-/** Returns the first of these variables that is set, also through `NAME_FILE` and a secret. */
-function valueOf(
-  { spec: { environment = {}, secrets = [] }, read }: Settings,
-  names: readonly string[],
-): string | undefined {
-  const fromFile = (name: string): string | undefined => {
-    const path = environment[`${name}_FILE`];
-    const secret = secrets.find(
-      ({ source, target = source }) => path === target || path === `/run/secrets/${target}`,
-    );
-    return secret && decoded(read(secret.source ?? ''));
-  };
-  return names.map((name) => environment[name] || fromFile(name)).find(Boolean);
-}
-
 /** Lists the texts in which a service may get a password. */
 function textsOf({ spec: { environment = {}, command, secrets = [] }, read }: Settings): string[] {
   return [
@@ -188,8 +159,4 @@ function textsOf({ spec: { environment = {}, command, secrets = [] }, read }: Se
     ...(command ?? []),
     ...secrets.map(({ source = '' }) => decoded(read(source))),
   ];
-}
-
-function decoded(base64 = ''): string {
-  return new TextDecoder().decode(bytesFromBase64(base64)).replace(/\n+$/, '');
 }

@@ -1,0 +1,57 @@
+import { type ChangedAccount, changedAccountsOf } from '../../cluster/decide/harms/former-logins.ts';
+import type { Login } from '../../cluster/decide/harms/logins.ts';
+import { tasksOfService } from '../../cluster/state/view.ts';
+import type { ServiceObject } from '../../model/objects.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import type { Command } from '../data-steps/command.ts';
+import { tryLogin } from '../projects/harm-facts.ts';
+
+/** How long a database server may take to start on its restored files. */
+const startMsMax = 30_000;
+const pauseMs = 500;
+
+/**
+ * Warns if a database of these tasks, which has started on older files, rejects its login. It only asks a database
+ * whose password has changed. It doesn't fail, because the files are restored, and other volumes may have to follow.
+ */
+export async function checkLogins(command: Command, tasks: readonly TaskObject[]): Promise<void> {
+  const { queries } = command.context;
+  for (const service of queries
+    .all('service')
+    .filter(({ id }) => tasks.some((one) => one.serviceId === id)))
+    for (const account of changedAccountsOf(queries.view(), service))
+      await checkAccount(command, service, account);
+}
+
+async function checkAccount(
+  { context, signal, report }: Command,
+  { id, name, projectName }: ServiceObject,
+  { family, present, former }: ChangedAccount,
+): Promise<void> {
+  const { clock, queries } = context;
+  const verdictOn = async (login: Login): Promise<string> => {
+    const task = tasksOfService(queries.view(), id).find((one) => one.status.state === 'running');
+    return task === undefined ? 'unclear' : tryLogin(context, { task, family, login }, signal);
+  };
+  const untilMs = clock.monotonicMs() + startMsMax;
+  let verdict = await verdictOn(present);
+  while (verdict === 'unclear' && clock.monotonicMs() < untilMs) {
+    await clock.sleep(pauseMs, signal);
+    verdict = await verdictOn(present);
+  }
+  if (verdict !== 'rejected') return;
+  for (const { login, revisionNumber, command } of former) {
+    if ((await verdictOn(login)) !== 'accepted') continue;
+    const fix =
+      command === null
+        ? 'Change the password in the database, or deploy the former one'
+        : `To use that password again: ${command} && flotilla env apply -p ${projectName}`;
+    return report({
+      kind: 'warning',
+      code: 'CLUSTER_LOCKED_OUT',
+      message:
+        `the database ${name} now rejects the password of ${present.user}, ` +
+        `because these files have the password of revision ${revisionNumber}. ${fix}`,
+    });
+  }
+}

@@ -1,0 +1,40 @@
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { needDebian } from '../programs.ts';
+import { laptopOf } from './laptop.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+let world: World;
+useWorld((made) => void (world = made), 180_000);
+afterAll(() => world.run('compose -p shop down -v -t 0'.split(' ')), 90_000);
+
+const ok = async (line: string) => (await world.ok(line.split(' '))).stdout.trim();
+const sql = (text: string) =>
+  world.run(['exec', '-p', 'shop', 'web', 'sh', '-c', `psql "$DATABASE_URL" -qAt -c "${text}"`]);
+
+test('files with a former password come back with the commands that mend the login', async () => {
+  await needDebian('git=git', 'restic=restic');
+  world.setEnv('DOCKER_CONFIG', join(world.dir, 'docker'));
+  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
+  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
+  const shop = laptopOf(world, 'shop', {
+    'compose.yaml': 'services: {web: {image: "postgres:17", command: sleep 1d, stop_signal: KILL}}',
+  });
+  await shop.ok('deploy --with postgres');
+  await sql('create table orders as select 1');
+  await ok('compose -p shop backup --init');
+  await sql('insert into orders values (2)');
+  await ok('backup restore -p shop');
+  const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
+  await sql("alter user app password 'second-one'");
+  await ok('env set shop DB_PASSWORD=second-one');
+  await ok('env apply shop');
+
+  const output = await shop.ok(`volume put-back ${kept}`);
+  expect(output).toContain('now rejects the password of app');
+  expect(output).not.toContain('second-one');
+  for (const [, line] of output.matchAll(/flotilla (?:--host \S+ )?(env [\w -]*\w)/g))
+    await shop.ok(line);
+  expect((await sql('select count(*) from orders')).stdout.trim()).toBe('2');
+}, 300_000);
