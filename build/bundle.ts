@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type OutputOptions, rolldown, type RolldownOutput } from 'rolldown';
+import { writeBinaryLocks } from './binary-locks.ts';
 import { clientPackage } from './client-package.ts';
 import { licensesOf } from './licenses.ts';
 import { workerFiles } from '../src/os/worker-files.ts';
@@ -38,6 +39,7 @@ export async function bundle(): Promise<void> {
     await buildUi(join(dir, 'ui'));
     const ofUi = readFileSync(join(dir, 'ui', 'licenses.md'), 'utf8');
     writeFileSync(join(dir, 'licenses.md'), `${licensesOf(bundledModules)}\n${ofUi}`);
+    writeBinaryLocks(root, join(dir, 'binaries'));
     writeFileSync(join(dir, 'client.tar.gz'), clientPackage(root, dir));
     replaceBuild(dir, dist);
   } finally {

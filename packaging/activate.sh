@@ -31,5 +31,6 @@ elif pid=$(daemon_pid); then
   replace_daemon "$pid"
 fi
 restart_users_daemons
-[ "$1" != first ] ||
+# `flotilla setup` has added its user to the group.
+[ "$1" != first ] || id -nG "${SUDO_USER:-}" 2>/dev/null | grep -qw flotilla ||
   echo 'To use Flotilla without sudo, which is equivalent to root: sudo usermod -aG flotilla $USER, then log in again.'

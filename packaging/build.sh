@@ -17,13 +17,6 @@ export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$home" log -1 --format=%
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# The binaries for another architecture, in the versions and with the digests of the lock file.
-fetch_binaries() {
-  mkdir "$work/$1"
-  cp "$home"/package{,-lock}.json "$work/$1"
-  (cd "$work/$1" && npm ci --cpu="$1" --os=linux --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error >&2)
-}
-
 make_tarball() {
   local file=$out/${tree##*/}.tar.gz
   tar -c -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" "${tree##*/}" |
@@ -56,18 +49,9 @@ if [[ " $formats " == *" client "* ]]; then
   echo "$out/flotilla-client-$version.tgz"
 fi
 for arch in "$@"; do
-  case $arch in
-    amd64) cpu=x64 ;;
-    arm64) cpu=arm64 ;;
-    *) fail "there are packages for amd64 and arm64, not for $arch" ;;
-  esac
+  [[ $arch == amd64 || $arch == arm64 ]] || fail "there are packages for amd64 and arm64, not for $arch"
   tree=$work/flotilla-$version-linux-$arch
-  if npm_package "node-linux-$cpu" >/dev/null; then
-    "$home/packaging/stage.sh" "$tree" "$cpu"
-  else
-    fetch_binaries "$cpu"
-    "$home/packaging/stage.sh" "$tree" "$cpu" "$work/$cpu/node_modules"
-  fi
+  "$home/packaging/stage.sh" "$tree" "$arch"
   for format in $formats; do
     case $format in
       tar) make_tarball ;;

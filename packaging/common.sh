@@ -14,6 +14,9 @@ has() { command -v "$1" >/dev/null; }
 has_systemd() { [ -d /run/systemd/system ]; }
 has_debian_package() { [ -x /usr/lib/flotilla/bin/flotilla ]; }
 
+# Leaves out the extended attributes of a Mac, of which GNU's tar would warn, and the `._` files that hold them.
+plain_tar() { COPYFILE_DISABLE=1 tar --no-xattrs "$@"; }
+
 # Fails if the installed nft can't load Flotilla's rules. src/os/programs/versions.ts has the same version.
 check_nft() {
   found=$(PATH=$system_path && nft --version 2>/dev/null | sed -n 's/^nftables v\([0-9.]*\).*/\1/p')
@@ -80,14 +83,46 @@ npm_package() {
   echo "$dir/node_modules/$1"
 }
 
-# This machine's architecture, as npm calls it.
+# An architecture as npm calls it, by default that of this machine: npm_arch [ARCH]
 npm_arch() {
-  case $(uname -m) in
-    x86_64) echo x64 ;;
+  case ${1:-$(uname -m)} in
+    x86_64 | amd64) echo x64 ;;
     aarch64) echo arm64 ;;
-    *) uname -m ;;
+    *) echo "${1:-$(uname -m)}" ;;
   esac
 }
 
+# A Mac may only have shasum.
+sha256() { if has sha256sum; then sha256sum; else shasum -a 256; fi | cut -d' ' -f1; }
 # Whether a file is the Node.js that node.sha256 names: is_pinned_node FILE NPM_ARCH
-is_pinned_node() { grep -qxF "$(sha256sum <"$1" | cut -d' ' -f1)  node-linux-$2/bin/node" "$home/packaging/node.sha256"; }
+is_pinned_node() { grep -qxF "$(sha256 <"$1")  node-linux-$2/bin/node" "$home/packaging/node.sha256"; }
+
+# Names a process that holds a lock of dpkg or apt, such as the first automatic update of a new server.
+apt_holder() {
+  lslocks -n -r -o PATH,COMMAND,PID 2>/dev/null |
+    sed -nE 's#^/var/(lib/dpkg|lib/apt/lists|cache/apt/archives)/lock(-frontend)? (.*) ([0-9]+)$#\3 (process \4)#p' |
+    head -n 1 | grep .
+}
+
+wait_for_apt() {
+  holder=$(apt_holder) || return 0
+  echo "$(uname -n): waiting for $holder, which holds the lock of the package manager" >&2
+  for _ in $(seq 900); do
+    sleep 2
+    holder=$(apt_holder) || return 0
+  done
+  fail "$holder still holds the lock of the package manager after half an hour"
+}
+
+# Runs apt-get or dpkg without questions, once no other program holds their locks: with_apt_lock COMMAND…
+with_apt_lock() {
+  # An automatic update takes the locks several times.
+  for _ in 1 2 3 4 5; do
+    wait_for_apt
+    DEBIAN_FRONTEND=noninteractive LC_ALL=C "$@" && return
+    apt_holder >/dev/null || break
+  done
+  return 1
+}
+# NOTE: apt's own timeout only covers dpkg's lock, and is silent.
+apt_get() { with_apt_lock apt-get -qq -o DPkg::Lock::Timeout=60 "$@"; }

@@ -41,13 +41,13 @@ as_root
 echo "installing$missing$optional"
 install() {
   if has apt-get; then
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
+    apt_get install -y --no-install-recommends "$@" >/dev/null
   else
     dnf install -y -q "$@"
   fi
 }
 # One unreachable source is no reason to give up: the installation says what it can't find.
-! has apt-get || apt-get update -qq || true
+! has apt-get || apt_get update || true
 [ -z "$missing" ] || install $missing
 check_nft
 for one in $optional; do

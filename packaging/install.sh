@@ -22,6 +22,8 @@ if [ "$home" != "$prefix" ]; then
 fi
 "$home/packaging/dependencies.sh"
 if [ "$home" != "$prefix" ]; then
+  # After a power cut, the new version must not have empty files.
+  sync -f "$prefix.new"
   [ ! -e "$prefix" ] || mv "$prefix" "$prefix.old"
   mv "$prefix.new" "$prefix"
 fi

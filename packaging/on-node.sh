@@ -6,7 +6,8 @@
 set -eu
 here=${0%/*}
 case $here in /var/tmp/flotilla.*) ;; *) echo "only over-ssh.sh runs this" >&2 && exit 1 ;; esac
-export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+. "$here/common.sh"
+export PATH=$system_path
 trap 'rm -rf "$here" ${unpacked:+"$unpacked"}' EXIT
 trap 'exit 130' INT TERM HUP
 unpacked=
@@ -35,21 +36,38 @@ check_with() {
   printf '%s\n' "$report" | grep -v '^✔' || true
   return $status
 }
+starts_at_boot() { ! has_systemd || systemctl is-enabled --quiet flotilla.service; }
+install_deb() {
+  has apt-get || fail "this machine has no apt-get; use the tarball"
+  [ -s "$here/NODE_ID" ] || apt_get update || true
+  apt_get install -y --reinstall --allow-downgrades --no-remove -o APT::Sandbox::User=root "$1"
+}
+# Completes the work of a dpkg that was interrupted, without which apt installs nothing.
+complete_dpkg() {
+  has apt-get && [ -n "$(dpkg --audit; ls /var/lib/dpkg/updates)" ] || return 0
+  with_apt_lock dpkg --configure --pending --force-confold >/dev/null || true
+  [ -z "$(dpkg --audit)" ] || apt_get install -y --fix-broken --no-remove --no-install-recommends >/dev/null || true
+}
 
 # sudo drops the variables of ssh, so the address is passed on as an argument.
 origin=${1:-${SSH_CONNECTION:-}}
 origin=${origin%% *}
 if [ "$(id -u)" != 0 ]; then
   # A member of the group needs no sudo for a server that is set up.
-  if [ -e "$here/keep" ] && id -nG | tr ' ' '\n' | grep -qx flotilla; then
-    check_with flotilla
-    exit
+  if [ -e "$here/keep" ] && id -nG | tr ' ' '\n' | grep -qx flotilla && has haproxy && starts_at_boot; then
+    check_with flotilla && exit
   fi
   command -v sudo >/dev/null || fail "log in as root, or install sudo"
   sudo sh "$0" "$origin"
   exit
 fi
 cd /
+# An installation whose connection was lost may still run. The daemon must not inherit the lock.
+if [ "${2:-}" != locked ]; then
+  lock=/run/flotilla-install.lock
+  flock -n $lock true || echo "$(uname -n): waiting for another installation of Flotilla" >&2
+  exec flock -o $lock sh "$0" "$origin" locked
+fi
 
 # Nothing is installed on a machine that is not the one meant.
 if [ -s "$here/NODE_ID" ]; then
@@ -58,7 +76,7 @@ if [ -s "$here/NODE_ID" ]; then
 elif [ -s "$here/NODE_SETUP" ]; then
   case $(flotilla info --format '{{.Swarm.LocalNodeState}} {{.ServerVersion}}' 2>/dev/null || true) in
     '' | inactive* | *" $(cat "$here/NODE_VERSION")") ;;
-    *) [ -e "$here/keep" ] || fail "this machine is part of a swarm, whose nodes are upgraded in order: flotilla swarm upgrade PACKAGE" ;;
+    *) [ -e "$here/keep" ] || fail "this machine is part of a swarm, whose nodes are upgraded in order: flotilla swarm upgrade" ;;
   esac
 elif command -v flotilla >/dev/null; then
   state=$(flotilla info --format '{{.Swarm.LocalNodeState}}') || fail "Flotilla is installed here, but does not answer"
@@ -72,36 +90,44 @@ elif command -v flotilla >/dev/null; then
   fi
 fi
 
-flotilla=/opt/flotilla/bin/flotilla
+if [ -s "$here/NODE_SETUP" ] && [ "${SUDO_USER:-root}" != root ]; then
+  getent group flotilla >/dev/null || groupadd --system flotilla
+  usermod -aG flotilla "$SUDO_USER"
+  echo "$SUDO_USER is now in the group flotilla, which is equivalent to root."
+fi
+complete_dpkg
+
+flotilla=/usr/bin/flotilla
 if [ -e "$here/keep" ]; then
   flotilla=flotilla
-  # This completes an installation that was interrupted. The check below reports what is still missing.
+  # This completes an installation that was interrupted. The checks below report what is still missing.
   flotilla doctor --fix >/dev/null || true
 elif [ -e "$here/flotilla.deb" ]; then
-  command -v apt-get >/dev/null || fail "this machine has no apt-get; use the tarball"
-  flotilla=/usr/bin/flotilla
-  export DEBIAN_FRONTEND=noninteractive
-  [ -s "$here/NODE_ID" ] || apt-get update -qq || true
-  apt-get install -y -qq --reinstall --allow-downgrades --no-remove -o DPkg::Lock::Timeout=300 \
-    -o APT::Sandbox::User=root "$here/flotilla.deb"
-elif [ -d "$here/copy" ] && [ -x /usr/lib/flotilla/bin/flotilla ]; then
-  flotilla=/usr/bin/flotilla
+  install_deb "$here/flotilla.deb"
+elif [ -d "$here/copy" ] && [ -s "$here/NODE_TOKEN" ] && has_debian_package; then
   echo "$(uname -n) keeps its Debian package: $($flotilla --version)"
 else
-  # /var/tmp may forbid running programs.
-  mkdir -p /opt
-  unpacked=$(mktemp -d /opt/flotilla.XXXXXXXX)
-  if [ -d "$here/copy" ]; then cp -R "$here/copy/." "$unpacked"; else
-    tar -x -o -z -f "$here/flotilla.tar.gz" -C "$unpacked" --strip-components=1
+  # /var/tmp may forbid running programs. A power cut may have left this directory.
+  unpacked=$prefix.unpacked
+  rm -rf $unpacked
+  mkdir -p /opt && mkdir -m 700 $unpacked
+  if [ -d "$here/copy" ]; then cp -R "$here/copy/." $unpacked; else
+    tar -x -o -z -f "$here/flotilla.tar.gz" -C $unpacked --strip-components=1
   fi
-  "$unpacked/packaging/install.sh"
+  if has_debian_package; then
+    # The machine stays with dpkg, which a laptop may lack.
+    deb=$(TMPDIR=$here PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 $unpacked/packaging/build.sh "$here" "$(dpkg --print-architecture)")
+    install_deb "$deb"
+  else
+    flotilla=$prefix/bin/flotilla
+    $unpacked/packaging/install.sh
+  fi
 fi
 
 if [ -s "$here/NODE_SETUP" ]; then
-  if [ "${SUDO_USER:-root}" != root ]; then
-    usermod -aG flotilla "$SUDO_USER"
-    echo "$SUDO_USER is now in the group flotilla, which is equivalent to root."
-  fi
+  starts_at_boot || systemctl enable --quiet --now flotilla.service ||
+    echo "warning: Flotilla does not start at boot on $(uname -n)" >&2
+  has haproxy || fail "HAProxy is not installed, so no domain would work"
   check_with $flotilla
 elif [ -s "$here/NODE_TOKEN" ]; then
   join_with $flotilla

@@ -147,18 +147,49 @@ basics() {
 
 # What Lima has done when it runs a template's script. lima.sh continues from outside.
 like_lima() {
-  local home link
-  home=$(word vm.home) link=$(ls /sys/class/net | grep -m 1 '^e')
-  ip link set "$link" up && ip address add 10.0.2.15/24 dev "$link" && ip route add default via 10.0.2.2
-  # The template's script updates the lists of packages, and no mirror can be reached from here.
-  : >/etc/apt/sources.list
+  local home
+  home=$(word vm.home)
+  meet_host
   mkdir -p "$home"
   check 'the home directory is mounted' mount -t virtiofs home "$home"
   cp /flotilla/flotilla_*.deb "$home/my flotilla.deb"
+  serve_ada "$(cat "$home/key.pub")"
+}
+
+# qemu's own network only leads to the forwarded ports of the host, and so to no mirror of packages.
+meet_host() {
+  local link
+  link=$(ls /sys/class/net | grep -m 1 '^e')
+  ip link set "$link" up && ip address add 10.0.2.15/24 dev "$link" && ip route add default via 10.0.2.2
+  : >/etc/apt/sources.list
+}
+
+serve_ada() {  # serve_ada KEY: a user with sudo, who logs in with ssh
   useradd -m -s /bin/bash -p '*' ada
   echo 'ada ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ada
-  install -D -m 644 "$home/key.pub" /home/ada/.ssh/authorized_keys
+  install -D -m 644 <(echo "$1") /home/ada/.ssh/authorized_keys
   # The unit that runs this script is part of the boot, which keeps users out until its end.
   rm -f /run/nologin
   check 'ssh starts' systemctl start ssh.service
+}
+
+# A server that has just been rented: it lacks Flotilla's programs, and apt is at work. rented.sh has the laptop.
+like_rented() {
+  local key tool
+  key="ssh-ed25519 $(word vm.key)"
+  meet_host
+  echo 'deb [trusted=yes] file:/srv/packages ./' >/etc/apt/sources.list
+  check "the server lacks Flotilla's programs" dpkg --purge --force-depends docker.io containerd runc crun conmon \
+    nftables tini haproxy rsync restic
+  install -D -m 644 <(echo "$key") /root/.ssh/authorized_keys
+  serve_ada "$key"
+  test/vm/interrupt.sh /usr/bin/systemctl 'enable*flotilla.service'
+  apt-get update -qq
+  systemd-run --quiet --unit first-update apt-get install -y rsync \
+    -o 'DPkg::Pre-Invoke::=until [ -e /run/apt-may-end ]; do sleep 2; done'
+  # As on Ubuntu 26.04. Debian 12 has neither program.
+  [ -d /usr/lib/cargo/bin/coreutils ] || return 0
+  ln -sf /usr/lib/cargo/bin/sudo /usr/bin/sudo
+  for tool in /usr/lib/cargo/bin/coreutils/*; do [ ! -e "/usr/bin/${tool##*/}" ] || ln -sf "$tool" /usr/bin/; done
+  check 'the server has uutils and sudo-rs' sh -c '! sort --version | grep GNU && sudo --version 2>&1 | grep sudo-rs'
 }

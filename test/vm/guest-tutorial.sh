@@ -28,24 +28,6 @@ serve_ssh() {
   echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts
   systemctl start ssh
 }
-on_laptop() { nsenter --net=/run/netns/internet env -C /srv/shop PATH="$PWD/bin:$PATH" "$@"; }
-
-# From an empty server to a site, with the three commands of the README.
-from_laptop() {
-  unset COMPOSE_FILE
-  mkdir -p /srv/shop
-  echo 'the shop' >/srv/shop/index.html
-  printf 'FROM busybox\nCOPY index.html /www/\nEXPOSE 80\nCMD ["httpd", "-f", "-h", "/www"]\n' >/srv/shop/Dockerfile
-  check 'the server gets a network' make_internet
-  check 'sshd starts' serve_ssh
-  check 'setup installs Flotilla' on_laptop flotilla setup root@192.0.2.10
-  check 'systemd runs the daemon, also after a reboot' sh -c 'systemctl is-active flotilla && systemctl is-enabled flotilla'
-  check 'setup can be repeated' on_laptop flotilla setup root@192.0.2.10
-  check 'deploy starts the site and its database' on_laptop flotilla deploy --with postgres
-  check 'the database answers' on_laptop flotilla exec db pg_isready
-  check 'the site gets a domain' on_laptop flotilla domain add shop.localhost
-  check 'the site answers' until_true 30 says 'the shop' on_laptop curl -sk --connect-to ::192.0.2.10: https://shop.localhost
-}
 
 tutorial() {
   unset COMPOSE_FILE

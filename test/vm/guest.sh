@@ -86,7 +86,7 @@ case $job in
   watchdog) watchdog ;;
   package) package ;;
   upgrade) upgrade ;;
-  setup) from_laptop ;;
+  setup) like_rented ;;
   tutorial) tutorial ;;
   rootless) rootless ;;
   lima) like_lima ;;

@@ -15,7 +15,11 @@ if [ "$arch" = amd64 ]; then
   packages+=,libpam-systemd,sudo,man-db,ufw,docker.io
   packages+=,git,openssh-client,openssh-server,skopeo,openssl,rsync,restic,zsh,fish,python3-msgpack
   packages+=,rootlesskit,uidmap,dbus-user-session,pebble
+  # Ubuntu 26.04 has these in place of GNU's coreutils and sudo. Debian installs them beside those.
+  [ "$suite" = bookworm ] || packages+=,rust-coreutils,sudo-rs
 fi
+# The machine has no network, so the suite `setup` installs these from a directory.
+spare='crun conmon nftables tini haproxy rsync restic bind9-dnsutils'
 recipe="$suite $packages $(sha256sum "$0" | cut -d' ' -f1)"
 [ "$(cat "$file.recipe" 2>/dev/null)" = "$recipe" ] && exit 0
 
@@ -27,7 +31,10 @@ mmdebstrap --quiet --variant=minbase --architectures="$arch" --include="$package
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
   --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
   --dpkgopt='path-exclude=/usr/share/doc/*' \
+  --customize-hook="APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG apt-get install -qq --download-only --reinstall $spare" \
+  --customize-hook='mkdir "$1/srv/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"' \
   "$suite" "$root" "$mirror" >&2
+(cd "$root/srv/packages" && dpkg-scanpackages . >Packages 2>/dev/null)
 cp "$root"/boot/vmlinuz-* "$file.vmlinuz"
 cp "$root"/boot/initrd.img-* "$file.initrd"
 rm -rf "$root"/boot/initrd.img-* "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/*

@@ -35,7 +35,7 @@ checks=("$@")
 [ "$(id -u)" = 0 ] || { echo "creating the machine's disk needs root: sudo make vm-test" >&2; exit 1; }
 
 missing=()
-for pair in "${needed[@]}" mmdebstrap=mmdebstrap mke2fs=e2fsprogs; do
+for pair in "${needed[@]}" mmdebstrap=mmdebstrap dpkg-scanpackages=dpkg-dev mke2fs=e2fsprogs; do
   command -v "${pair%%=*}" >/dev/null || missing+=("${pair#*=}")
 done
 if [ ${#missing[@]} -gt 0 ]; then
@@ -183,6 +183,7 @@ reboot() {  # reboot NAME
 }
 
 . test/vm/lima.sh
+. test/vm/rented.sh
 plain=init=/usr/local/sbin/plain-init
 : >"$work/all"
 for check in "${checks[@]}"; do
@@ -190,7 +191,7 @@ for check in "${checks[@]}"; do
   case $check in
     package) session 'the Debian package' package ;;
     upgrade) session "an upgrade from a release's package" upgrade ;;
-    setup) session 'setup and deploy from a laptop' setup ;;
+    setup) rented ;;
     tutorial) session 'the tutorial' tutorial ;;
     rootless) session 'without root' rootless ;;
     lima) lima ;;

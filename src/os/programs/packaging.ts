@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
+import { programVersion } from '../../base/version.ts';
 import { run } from '../spawn.ts';
 import { refuseOnWindows } from '../desktop/windows.ts';
 
@@ -38,35 +39,50 @@ export function isClientOnly(): boolean {
   return existsSync(packagingFile('over-ssh.sh')) && !existsSync(packagingFile('run-daemon.sh'));
 }
 
-/** The architecture of the servers that can run a copy of this installation; null if none can. */
-export function copyArchitecture(): string | null {
-  if (process.platform !== 'linux' || isClientOnly()) return null;
-  return process.arch === 'x64' ? 'amd64' : process.arch;
-}
-
-export function packageHint(architecture: string): string {
-  return (
-    `in a checkout of Flotilla on any Linux machine, such as that server, run \`make package ARCH=${architecture}\`; ` +
-    'then name the .tar.gz in release/ with --package'
-  );
-}
-
+/** `path` is a file, or stands for a copy of this installation. Either is the argument PACKAGE of over-ssh.sh. */
 export type Package = { readonly path: string; readonly version: string; readonly architecture: string };
+
+/** This installation, for a server of an architecture. Errors: CLI_INSTALL for the client package. */
+export function ownCopy(architecture: string): Package {
+  if (!isClientOnly()) return { path: `--copy=${architecture}`, version: programVersion, architecture };
+  throw new AppError({
+    code: 'CLI_INSTALL',
+    message: 'this installation only has the command, so it has no Flotilla for a server',
+    hint:
+      'install the full npm package or the git URL with `npm install --global`, ' +
+      `or name the .tar.gz of \`make package ARCH=${architecture}\` with --package`,
+  });
+}
 
 /** What a file of `make package` says about itself. Errors: OS_PACKAGE. */
 export async function readPackage(path: string): Promise<Package> {
   if (!existsSync(path)) throw new AppError({ code: 'OS_PACKAGE', message: `no such file: ${path}` });
-  const { code, stdout, stderr } = await run(
-    path.endsWith('.deb')
-      ? ['dpkg-deb', '--show', '--showformat=${Package}-${Version}-linux-${Architecture}/', path]
-      : ['tar', '--list', '--gzip', '--file', path],
-  ).catch((error: unknown) => ({ code: 1, stdout: '', stderr: String(error) }));
-  const [, version, architecture] = /^flotilla-([^/]+)-linux-(\w+)\//.exec(stdout) ?? [];
-  if (code === 0 && version !== undefined && architecture !== undefined)
+  let reason = 'it has other contents';
+  const name = await (path.endsWith('.deb') ? nameOfDeb(path) : nameOfTarball(path)).catch(
+    (error: unknown) => {
+      reason = error instanceof Error ? error.message : String(error);
+      return '';
+    },
+  );
+  const [, version, architecture] = /^flotilla-([^/]+)-linux-(\w+)$/.exec(name) ?? [];
+  if (version !== undefined && architecture !== undefined)
     return { path, version: version.replace('~', '-'), architecture };
   throw new AppError({
     code: 'OS_PACKAGE',
-    message: `${path} is not a package of Flotilla: ${stderr.trim().split('\n')[0] || 'it has other contents'}`,
-    hint: '`make package` builds a .deb and a .tar.gz for each architecture; only the .tar.gz can be read without dpkg',
+    message: `${path} is not a package of Flotilla: ${reason}`,
+    hint: '`make package` builds a .deb and a .tar.gz for each architecture',
   });
+}
+
+async function nameOfTarball(path: string): Promise<string> {
+  const { code, stdout, stderr } = await run(['tar', '-t', '-z', '-f', path]);
+  if (code !== 0) throw new Error(stderr.trim().split('\n')[0]);
+  return stdout.split('/', 1)[0] ?? '';
+}
+
+async function nameOfDeb(path: string): Promise<string> {
+  const { Package, Version, Architecture } = await (
+    await import('./deb-control.ts')
+  ).readDebControl(path);
+  return `${Package}-${Version}-linux-${Architecture}`;
 }

@@ -1,5 +1,5 @@
 import { Duplex, PassThrough } from 'node:stream';
-import { startChild } from '../spawn.ts';
+import { type Child, startChild } from '../spawn.ts';
 import { refuseOnWindows } from '../desktop/windows.ts';
 
 export type SshTarget = {
@@ -8,6 +8,8 @@ export type SshTarget = {
   readonly port: number | null;
   /** How long the server may take to accept the connection. */
   readonly connectMs?: number | undefined;
+  /** Further arguments of ssh. They win over ours, and over ~/.ssh/config. */
+  readonly options?: readonly string[];
 };
 
 export type SshStream = {
@@ -17,34 +19,55 @@ export type SshStream = {
   readonly ended: Promise<{ readonly code: number; readonly said: string }>;
 };
 
-const options = ['-T', '-oServerAliveInterval=15', '-oClearAllForwardings=yes'];
-const saidCharsMax = 2000;
+type Environment = Readonly<Record<string, string | undefined>>;
 
-/**
- * Runs a command on another machine with the user's `ssh`, which asks for passwords on the terminal. It ends with this
- * process, because its input does.
- */
-export function runOverSsh(
-  { user, host, port, connectMs = 30_000 }: SshTarget,
-  command: string,
-  environment: Readonly<Record<string, string | undefined>>,
-): SshStream {
-  refuseOnWindows('a connection over ssh');
-  const words = [
+/** Like scp, we turn off what ~/.ssh/config may have for a login to a shell. */
+const fixedOptions = [
+  '-oServerAliveInterval=15',
+  '-oClearAllForwardings=yes',
+  '-oRemoteCommand=none',
+  '-oPermitLocalCommand=no',
+];
+export const saidCharsMax = 2000;
+
+/** The arguments of ssh that come before the host. */
+export function sshArguments({ user, port, connectMs = 30_000, options = [] }: SshTarget): string[] {
+  return [
     ...options,
+    ...fixedOptions,
     `-oConnectTimeout=${Math.ceil(connectMs / 1000)}`,
     ...(user === null ? [] : ['-l', user]),
     ...(port === null ? [] : ['-p', String(port)]),
   ];
+}
+
+/**
+ * Starts the user's `ssh`, which asks for passwords on the terminal. A command that reads its input ends with this
+ * process.
+ */
+export function startSsh(
+  target: SshTarget,
+  command: readonly string[],
+  environment: Environment,
+): Child {
+  refuseOnWindows('a connection over ssh');
+  const words = ['-T', ...sshArguments(target), '--', target.host, ...command];
   // NOTE: Ctrl-C reaches the whole process group, and a command still needs the daemon after it.
-  const argv = ['/bin/sh', '-c', 'trap "" INT QUIT; exec ssh "$@"', 'sh', ...words, '--', host, command];
+  const argv = ['/bin/sh', '-c', 'trap "" INT QUIT; exec ssh "$@"', 'sh', ...words];
   const defined = Object.entries(environment).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value] as const],
   );
-  const child = startChild(argv, {
+  // An option may name a file by a relative path.
+  return startChild(argv, {
     stdio: ['pipe', 'pipe', 'pipe'],
     environment: Object.fromEntries(defined),
+    cwd: '.',
   });
+}
+
+/** Runs a command on another machine. */
+export function runOverSsh(target: SshTarget, command: string, environment: Environment): SshStream {
+  const child = startSsh(target, [command], environment);
   let said = '';
   child.stderr?.on(
     'data',

@@ -80,7 +80,7 @@ export async function serveSsh(machine: Machine, key: string): Promise<void> {
     `useradd --password '*' --home-dir / admin
     printf 'Defaults env_keep += "FLOTILLA_*"\\nadmin ALL=NOPASSWD: ALL\\n' >/etc/sudoers.d/admin
     mkdir -p /run/sshd; cp ${key}.pub /etc/ssh/keys
-    /usr/sbin/sshd -f /dev/null -h ${key} -o AuthorizedKeysFile=/etc/ssh/keys \
+    /usr/sbin/sshd -f /dev/null -E /run/sshd.log -h ${key} -o AuthorizedKeysFile=/etc/ssh/keys \
       -o "SetEnv=$(env | grep ^FLOTILLA_ | tr '\\n' ' ')" </dev/null >/dev/null 2>&1`,
   );
 }

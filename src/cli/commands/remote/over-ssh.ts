@@ -2,19 +2,15 @@ import { Option } from 'commander';
 import { inspectNode, listNodes, type NodeSummary } from '../../../api/nodes.ts';
 import { createJoinToken, getUnlockKey } from '../../../api/swarm.ts';
 import { absolutePath } from '../../../base/absolute-path.ts';
-import { AppError, isAppError } from '../../../base/app-error.ts';
-import {
-  copyArchitecture,
-  type Package,
-  packageHint,
-  readPackage,
-  runPackaging,
-} from '../../../os/programs/packaging.ts';
+import { isAppError } from '../../../base/app-error.ts';
+import { ownCopy, type Package, readPackage } from '../../../os/programs/packaging.ts';
+import type { SshTarget } from '../../../os/programs/ssh-stream.ts';
 import { realClock } from '../../../os/real-clock.ts';
 import { text, textList, usage } from '../../compose/options.ts';
 import type { ApiClient, CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { collectText } from '../../filters.ts';
+import { installFailure, installOn, openServer, packageFor, refuseDowngrade } from './server-login.ts';
 
 const sshFlag = [
   '-o, --ssh-option <option>',
@@ -40,10 +36,12 @@ export const addCommand: Definition = defineCommand('node add', runAdd, (command
 export const upgradeCommand: Definition = defineCommand('swarm upgrade', runUpgrade, (command) =>
   command
     .description(
-      'Install a package on one node after the other, over ssh, and stop at the first failure.\n' +
-        'Containers keep running. Give one .deb or .tar.gz for each architecture',
+      'Upgrade one node after the other, over ssh, and stop at the first failure. Containers keep running',
     )
-    .argument('<package...>')
+    .argument(
+      '[package...]',
+      'A .deb or .tar.gz for each architecture, instead of a copy of this installation',
+    )
     .option('--node <node>', 'Only upgrade this node; can be repeated', collectText)
     .option(...sshFlag)
     .option('--ssh-user <user>', 'The user on the other nodes: root, or one who may use sudo'),
@@ -56,24 +54,23 @@ async function runAdd(
   if (!/^[^\s-]\S*$/.test(destination)) throw usage(`"${destination}" is not [USER@]HOST`);
   const file = text(options['package']);
   const given = file === null ? null : await readPackage(absolutePath(file, context.cwd));
-  if (given === null && copyArchitecture() === null)
-    throw failure(
-      'this installation only has the command, so a server needs a package',
-      packageHint('amd64'),
-    );
-  const path = given?.path ?? '';
   const role = options['role'] === 'manager' ? 'manager' : 'worker';
   const client = await context.daemon();
   const { token, address } = await client.call(createJoinToken, { body: { role } });
-  const isDone = await runPackaging(['over-ssh.sh', destination, path, ...sshArguments(options)], {
-    ...context.env,
-    NODE_ID: undefined,
+  await using server = await openServer(targetOf(destination, options), context.env);
+  const purpose = {
     NODE_TOKEN: token,
     NODE_MANAGER: address,
     NODE_VERSION: given?.version,
     NODE_ADDRESS: text(options['advertiseAddr']) ?? undefined,
-  });
-  if (!isDone) throw failure(`${destination} was not added`, 'fix the error above, and run this again');
+  };
+  const isDone = await installOn(
+    server.target,
+    { payload: packageFor(server, given).path, purpose },
+    context.env,
+  );
+  if (!isDone)
+    throw installFailure(`${destination} was not added`, 'fix the error above, and run this again');
   await context.out.write(`${destination} joined the swarm as a ${role}.\n`);
 }
 
@@ -83,16 +80,21 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
   const chosen = await Promise.all(
     textList(options['node']).map((node) => client.call(inspectNode, { node })),
   );
-  const steps = planUpgrade(await client.call(listNodes, {}), chosen, packages);
+  const offered = packages.length > 0 ? packages : ['amd64', 'arm64'].map(ownCopy);
+  const steps = planUpgrade(await client.call(listNodes, {}), chosen, offered);
+  if (packages.length === 0)
+    for (const { node } of steps) refuseDowngrade(node.hostname, node.daemonVersion);
   const unlockKey = await unlockKeyOf(client);
   const destinationOf = (node: NodeSummary): string =>
     node.isSelf && client.remoteHost === undefined ? '' : (node.address ?? node.hostname);
   // The first node is left out, because nothing has changed if it fails.
   for (const { node } of steps.slice(1)) {
     const destination = destinationOf(node);
-    const check = ['over-ssh.sh', destination, '--check', ...sshArguments(options)];
-    if (destination !== '' && !(await runPackaging(check, context.env)))
-      throw failure(
+    if (
+      destination !== '' &&
+      !(await installOn(targetOf(destination, options), { payload: '--check' }, context.env))
+    )
+      throw installFailure(
         `nothing was upgraded, because ssh can't log in to ${node.hostname} at ${destination}`,
         `settings in ~/.ssh/config and known_hosts must cover ${destination}; or use --ssh-user and --ssh-option`,
       );
@@ -100,18 +102,15 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
   for (const [index, { node, path, version }] of steps.entries()) {
     const name = node.hostname;
     await context.out.write(`Upgrading ${name} from ${node.daemonVersion} to ${version}\n`);
-    const isInstalled = await runPackaging(
-      ['over-ssh.sh', destinationOf(node), path, ...sshArguments(options)],
-      {
-        ...context.env,
-        NODE_ID: node.id,
-        NODE_TOKEN: undefined,
-        NODE_UNLOCK_KEY: node.role === 'manager' ? unlockKey : undefined,
-      },
-    );
+    const purpose = {
+      NODE_ID: node.id,
+      NODE_UNLOCK_KEY: node.role === 'manager' ? unlockKey : undefined,
+    };
+    const target = targetOf(destinationOf(node), options);
+    const isInstalled = await installOn(target, { payload: path, purpose }, context.env);
     if (isInstalled && (await becomesReady(client, node.id, version))) continue;
     const left = steps.slice(index).map((one) => `--node ${one.node.hostname}`);
-    throw failure(
+    throw installFailure(
       isInstalled ? `${name} is not ready with version ${version}` : `the upgrade of ${name} failed`,
       `no further node was changed; when ${name} is fixed, continue with ${left.join(' ')}`,
     );
@@ -132,7 +131,7 @@ export function planUpgrade(
     chosen.length === 0 || chosen.some((one) => one.id === id);
   const down = nodes.filter((one) => (isChosen(one) || one.role === 'manager') && !isReady(one));
   if (down.length > 0)
-    throw failure(
+    throw installFailure(
       `nothing was upgraded, because these nodes are not ready: ${down.map((one) => one.hostname).join(', ')}`,
       'start or remove them; --node leaves out workers',
     );
@@ -144,7 +143,7 @@ export function planUpgrade(
     .map((node) => {
       const [found, ...others] = packages.filter((one) => one.architecture === node.architecture);
       if (found !== undefined && others.length === 0) return { ...found, node };
-      throw failure(
+      throw installFailure(
         `nothing was upgraded, because ${node.hostname} needs exactly one package for ${node.architecture}`,
         'give one for each architecture, or choose nodes with --node',
       );
@@ -182,14 +181,8 @@ async function unlockKeyOf(client: ApiClient): Promise<string | undefined> {
   }
 }
 
-function sshArguments(options: Parsed['options']): string[] {
+function targetOf(host: string, options: Parsed['options']): SshTarget {
   const user = text(options['sshUser']);
-  return [
-    ...(user === null ? [] : ['-l', user]),
-    ...textList(options['sshOption']).flatMap((one) => ['-o', one]),
-  ];
-}
-
-function failure(message: string, hint: string): AppError {
-  return new AppError({ code: 'CLI_INSTALL', message, hint });
+  const given = textList(options['sshOption']).flatMap((one) => ['-o', one]);
+  return { host, user: null, port: null, options: [...(user === null ? [] : ['-l', user]), ...given] };
 }
