@@ -17,9 +17,11 @@ demo: setup      ## Run `setup`, start examples/fullstack and examples/links, an
 	scripts/demo.sh
 
 .PHONY: package
-package: build   ## Build Debian packages, tarballs and the client's npm package in release/: [ARCH="amd64 arm64"]
+package: build   ## Build Debian packages, tarballs, npm packages and their checksums in release/: [ARCH="amd64 arm64"]
 	node build/share.ts
 	packaging/build.sh release $(ARCH)
+	npm pack --ignore-scripts --loglevel=error --pack-destination release
+	cd release && sha256sum flotilla* >SHA256SUMS
 
 .PHONY: demo-update
 demo-update:     ## Update the running demo, let an update fail, roll back, and count failed requests

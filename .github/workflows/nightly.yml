@@ -40,3 +40,25 @@ jobs:
             .cache/release-check
             .cache/test-logs
           include-hidden-files: true
+  official-images:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo env "PATH=$PATH" make setup
+      - run: sudo scripts/try-official-images.sh
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm install --global "git+file://$PWD#$(git rev-parse HEAD)"
+      - run: flotilla compose -f examples/fullstack/compose.yaml config --quiet
+      - name: Put together what `flotilla setup` sends to a server
+        run: |
+          for arch in amd64 arm64; do
+            "$(npm root --global)/flotilla/packaging/stage.sh" "$RUNNER_TEMP/$arch" "$arch"
+          done
