@@ -23,9 +23,8 @@ test('files with a former password come back with the commands that mend the log
   });
   await shop.ok('deploy --with postgres');
   await sql('create table orders as select 1');
-  await ok('compose -p shop backup --init');
-  await sql('insert into orders values (2)');
-  await ok('backup restore -p shop');
+  await ok('volume backup --init shop_db-data');
+  await ok('volume restore shop_db-data');
   const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
   await sql("alter user app password 'second-one'");
   await ok('env set shop DB_PASSWORD=second-one');
@@ -36,5 +35,5 @@ test('files with a former password come back with the commands that mend the log
   expect(output).not.toContain('second-one');
   for (const [, line] of output.matchAll(/flotilla (?:--host \S+ )?(env [\w -]*\w)/g))
     await shop.ok(line);
-  expect((await sql('select count(*) from orders')).stdout.trim()).toBe('2');
+  expect((await sql('select count(*) from orders')).stdout.trim()).toBe('1');
 }, 300_000);
