@@ -44,12 +44,25 @@ export function pipfileVersionOf(folder: Folder): string {
   return textIn(recordIn(tomlOf(folder, 'Pipfile'), 'requires') ?? {}, 'python_version');
 }
 
+/** Says where pyproject.toml is invalid; null if it is valid or missing. */
+export function pyprojectMistakeOf(folder: Folder): string | null {
+  const read = readToml(folder, 'pyproject.toml');
+  return read instanceof TomlError
+    ? `pyproject.toml:${read.line}:${read.column}: ${read.message.split('\n')[0]}`
+    : null;
+}
+
 /** A missing or invalid file is empty. If the build needs an invalid one, its installer names the mistake. */
 function tomlOf(folder: Folder, path: string): JsonRecord {
+  const read = readToml(folder, path);
+  return read instanceof TomlError ? {} : read;
+}
+
+function readToml(folder: Folder, path: string): JsonRecord | TomlError {
   try {
     return parse((folder.text(path) ?? '').replace(/^\uFEFF/, ''), { integersAsBigInt: 'asNeeded' });
   } catch (error) {
-    if (error instanceof TomlError) return {};
+    if (error instanceof TomlError) return error;
     throw error;
   }
 }

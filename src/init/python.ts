@@ -1,6 +1,7 @@
 import { wantedDatabases } from '../model/app-options.ts';
 import { commandOf, isForDevelopment, lineOf, portOfCommand, processesOf } from './command.ts';
 import { applicationIn, definitionOf, type PythonApplication } from './python-application.ts';
+import { pyprojectMistakeOf } from './python-manifests.ts';
 import {
   pipInstall,
   type PythonPackages,
@@ -247,6 +248,8 @@ function otherServer(folder: Folder, options: RecipeOptions): Server | null {
   const found = applicationIn(folder, packages.listed);
   if (packages.file === undefined) {
     if (found === null) return null;
+    const mistake = pyprojectMistakeOf(folder);
+    if (mistake !== null) throw unknownProject(mistake, 'correct that line, or add a requirements.txt');
     throw unknownProject(
       'this Python project has no list of its packages',
       'add a requirements.txt or a pyproject.toml, for example with: pip freeze >requirements.txt',

@@ -109,3 +109,11 @@ test.runIf(process.platform === 'linux')(
     expect(readdirSync(join(cwd, 'libraries'))).toContain('libz.so.1');
   },
 );
+
+test('an invalid pyproject.toml is named with its line', () => {
+  const files = {
+    'pyproject.toml': '[project]\nname\u00A0= "shop"\n',
+    'app.py': 'from flask import Flask\napp = Flask(__name__)\n',
+  };
+  expect(() => generated(files)).toThrow(/^pyproject\.toml:2:5: /);
+});
