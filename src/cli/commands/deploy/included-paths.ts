@@ -49,16 +49,22 @@ export function checkIncluded(
     (name) => !withParents(name).some((one) => accepted.has(one)),
   );
   if (others.length === 0) return;
-  const flags = paths.map(
-    (one) => `--include ${shellWord(relative(cwd, join(checkout.directory, one)))}`,
-  );
   throw new AppError({
     code: 'CLI_CHECKOUT',
     message:
       `another checkout has given ${checkout.name} an --include, ` +
       `which would send these ignored files of yours: ${firstOf(others, 10)}`,
-    hint: `if they belong on the server: flotilla deploy ${flags.join(' ')}; --dry-run lists them all`,
+    hint: `if they belong on the server: flotilla deploy ${includeFlags(paths, cwd, checkout)}; --dry-run lists them all`,
   });
+}
+
+/** Returns the options that name these paths of the checkout in the user's directory. */
+export function includeFlags(
+  paths: readonly string[],
+  cwd: string,
+  { directory }: Pick<Checkout, 'directory'>,
+): string {
+  return paths.map((one) => `--include ${shellWord(relative(cwd, join(directory, one)))}`).join(' ');
 }
 
 function acceptedFileOf(env: Place['env'], { name, directory }: Checkout): string {

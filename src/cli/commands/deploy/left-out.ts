@@ -2,7 +2,6 @@ import { basename, join, relative } from 'node:path';
 import { listVariables } from '../../../api/revisions.ts';
 import type { KnownCode } from '../../../api/uploads.ts';
 import { withParents } from '../../../base/absolute-path.ts';
-import { shellWord } from '../../../base/shell-word.ts';
 import { firstOf } from '../../../base/units.ts';
 import { lastOf } from '../../../deploy/events.ts';
 import type { LoadedProject } from '../../../deploy/load-project.ts';
@@ -16,6 +15,7 @@ import { ignoredPaths } from '../../../os/paths/checkout-files.ts';
 import type { Target } from '../../application/application.ts';
 import { composeFilesOf } from '../../application/check-name.ts';
 import { orNull } from '../../application/or-null.ts';
+import { includeFlags } from './included-paths.ts';
 import type { CliContext } from '../../context.ts';
 
 type Order = {
@@ -70,9 +70,7 @@ export async function findLeftOut(
     inputs?.variables?.[name] === undefined &&
     !isLoaderVariable(name);
   const [names, paths] = [[...loaded.found.used].filter(isLeftOut), unsentInMounts(loaded, upload)];
-  const flags = [...(code.included ?? []), ...paths.slice(0, 1)].map(
-    (one) => `--include ${shellWord(relative(context.cwd, join(directory, one)))}`,
-  );
+  const flags = includeFlags([...(code.included ?? []), ...paths.slice(0, 1)], context.cwd, target);
   const { variableHint } = await import('../../../deploy/variable-hint.ts');
   const warnings: string[] = [];
   if (names.length > 0)
@@ -82,7 +80,7 @@ export async function findLeftOut(
     );
   if (paths.length > 0)
     warnings.push(
-      `these ignored directories are mounted, but not sent: ${firstOf(paths)}. To send one: flotilla deploy ${flags.join(' ')}`,
+      `these ignored directories are mounted, but not sent: ${firstOf(paths)}. To send one: flotilla deploy ${flags}`,
     );
   return { warnings, ignoredMounts: await ignoredMountsOf(context, loaded, { upload, code }) };
 }
