@@ -33,9 +33,10 @@ from_mac() {
   logins() { server 'journalctl -u ssh -o cat | grep -c "^Accepted publickey for ada"'; }
   serves() { curl -sk -m 20 --connect-to ::127.0.0.1:18443 https://shop.localhost | grep -x 'the shop'; }
 
-  mkdir "$home/shop"
+  mkdir -p "$home/shop"
   echo 'the shop' >"$home/shop/index.html"
   printf 'FROM busybox\nCOPY index.html /www/\nEXPOSE 80\nCMD ["httpd", "-f", "-h", "/www"]\n' >"$home/shop/Dockerfile"
+  chmod 600 "$mac/key"
   cp -p "$mac/key" "$home/.ssh/id_ed25519"
   printf '%s\n' 'Host rented' 'HostName 127.0.0.1' "Port $port" 'StrictHostKeyChecking accept-new' \
     'ControlMaster auto' 'ControlPath ~/.ssh/shared' 'ControlPersist 30m' >"$home/.ssh/config"

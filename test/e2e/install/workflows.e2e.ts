@@ -16,7 +16,7 @@ test("the project's workflows pass actionlint", async ({ skip }) => {
 test('the nightly script for the official images passes with their stand-ins', async () => {
   await needImages('mariadb');
   const [machine] = (await labOfTest(1)).machines;
-  expect(await ok(machine, `PATH=${checkout}/bin:$PATH ${checkout}/scripts/try-official-images.sh`)).toContain(
-    'have kept their rows',
-  );
+  expect(
+    await ok(machine, `PATH=${checkout}/bin:$PATH ${checkout}/scripts/try-official-images.sh`),
+  ).toContain('have kept their rows');
 }, 600_000);
