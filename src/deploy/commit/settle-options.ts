@@ -3,6 +3,7 @@ import { settleOptions } from '../../api/overrides.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { volumePath } from '../../init/steps.ts';
 import { wantedDatabases } from '../../model/app-options.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile } from '../../model/generated-keys.ts';
 import type { Project } from '../../model/project.ts';
@@ -70,9 +71,12 @@ async function* newDatabases(
   for (const wanted of wantedDatabases(options)) {
     const { kind, variable = databaseNames[kind].variable } = wanted;
     const [present] =
-      Object.entries(project.services).find(
-        ([, { image = '' }]) => databaseNamed(image) === databaseNamed(kind),
-      ) ?? [];
+      Object.entries(project.services).find(([name, spec]) => {
+        const found = databaseOf({ projectName: project.name, spec });
+        // A service that only has the database's image for its client programs needs a server, too.
+        const isTaken = found?.isServer === true || name === databaseNames[kind].service;
+        return isTaken && found?.family === databaseNamed(kind)?.family;
+      }) ?? [];
     const isUnset = clients.every((one) => project.services[one]?.environment?.[variable] === undefined);
     if (wanted.variable !== undefined && isUnset && databasesIn(override).includes(kind)) {
       additions.push({ kind: 'database', database: kind, variable, clients, networks: [], joiners: [] });
