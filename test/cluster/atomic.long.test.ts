@@ -390,6 +390,14 @@ describe('a run', () => {
     expect([state, retried]).toEqual(['succeeded', undefined]);
   });
 
+  test('fails if its only service is unhealthy, although it has not changed that service', () => {
+    const only = { web: service({ image: 'web:1', healthcheck }) };
+    const shop = new Shop(only);
+    shop.behaviours['web:1'] = { health: 'unhealthy' };
+    shop.run(5);
+    expect(run(shop, only).failure.error.message).toContain('is unhealthy');
+  });
+
   test('fails if a routed service that it has changed ends with 0, but not if it has left that alone', () => {
     const shop = new Shop();
     shop.behaviours['site:1'] = { exits: 0 };

@@ -74,6 +74,21 @@ export function endedServers(
   });
 }
 
+/** Describes each service that a run has left alone, and whose containers are all unhealthy. */
+export function unhealthyServers(
+  view: View,
+  projectName: string,
+  release: Release,
+): { readonly serviceName: string; readonly message: string }[] {
+  return servicesOfProject(view, projectName).flatMap((service) => {
+    const containers = release.services.includes(service.name) ? [] : containersOf(view, service);
+    const [first] = containers;
+    if (first === undefined || containers.some((one) => one.status.health !== 'unhealthy')) return [];
+    const cause = `container ${first.containerName} is unhealthy, and no other service runs`;
+    return { serviceName: service.name, message: withLastOutput(cause, first) };
+  });
+}
+
 function withLastOutput(cause: string, { containerName, status }: TaskObject): string {
   const output = status.evidence === undefined ? [] : evidenceLines(containerName, status.evidence);
   return [cause, ...output].join('\n  ');
@@ -85,7 +100,10 @@ export function isAnythingUp(view: View, projectName: string, release: Release):
   );
   return servicesOfProject(view, projectName)
     .flatMap((one) => (one.run === undefined ? containersOf(view, one) : []))
-    .some((one) => one.status.state === 'running' && !failed.includes(one));
+    .some(
+      (one) =>
+        one.status.state === 'running' && one.status.health !== 'unhealthy' && !failed.includes(one),
+    );
 }
 
 /** The services without a working container after a release. One with a route is no job, so it must not end. */

@@ -27,6 +27,7 @@ import {
   failedRetries,
   isAnythingUp,
   retriesJudgedAtMs,
+  unhealthyServers,
   skipRestartDelays,
   watchMs,
 } from './crashed-services.ts';
@@ -112,8 +113,9 @@ function causeOfDownService(
   { release, services }: { readonly release: Release; readonly services: readonly ServiceObject[] },
 ): Cause | null {
   const ended = release.commit === undefined ? [] : endedServers(view, services);
+  const unhealthy = release.commit === undefined ? [] : unhealthyServers(view, projectName, release);
   const changed = ended.find((one) => changedBy(view, release).includes(one.serviceName));
-  const down = changed ?? failedRetries(view, projectName, release)[0] ?? ended[0];
+  const down = changed ?? failedRetries(view, projectName, release)[0] ?? ended[0] ?? unhealthy[0];
   if (down === undefined || (changed === undefined && isAnythingUp(view, projectName, release)))
     return null;
   const error = { code: 'CLUSTER_TASK_FAILED', message: down.message, hint: null };
