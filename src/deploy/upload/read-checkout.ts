@@ -2,6 +2,7 @@ import { dirname, isAbsolute, join, relative } from 'node:path';
 import type { UploadRequest } from '../../api/uploads.ts';
 import { isWithin, withParents } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { bytesSize, counted, firstOf } from '../../base/units.ts';
 import {
   excessOf,
@@ -16,7 +17,7 @@ import { type FoundFile, findFiles, withDigests } from '../../os/paths/file-dige
 import { sha256Of } from '../../os/paths/project-entries.ts';
 import { screen } from '../mounts/withheld.ts';
 import { type Deviation, findDeviations } from '../../os/paths/committed-files.ts';
-import { pathExistsSync, readBytesSync } from '../../os/sync-files.ts';
+import { readBytesSync } from '../../os/sync-files.ts';
 import { includedProblem } from '../../model/run-inputs.ts';
 
 /** What `flotilla deploy` sends of a directory. */
@@ -47,7 +48,10 @@ export async function readCheckout(
   const trackedNames = tracked.map((one) => one.name);
   const ofGit = findFiles(directory, trackedNames);
   const others = screenUntracked(directory, untracked);
-  const ignored = findIncluded(directory, await included, [...trackedNames, ...others.names]);
+  const ignored = findIncluded(directory, await included, {
+    tracked: trackedNames,
+    untracked: others.names,
+  });
   const files = [...ofGit, ...findFiles(directory, [...others.names, ...ignored.names])];
   checkSize(directory, files);
   const gitHash = tracked[0]?.object.length === 64 ? 'sha256' : 'sha1';
@@ -117,24 +121,36 @@ function outermost(names: readonly string[], others: readonly string[]): string[
 
 type Sorted = Readonly<Record<'names' | 'withheld', readonly string[]>>;
 
-/** Lists the files in the paths of `--include`, except for those that are `listed` already. */
-function findIncluded(directory: string, paths: readonly string[], listed: readonly string[]): Sorted {
+/** Lists the ignored files in the paths of `--include`. Errors: CLI_CHECKOUT if a path has not been built here. */
+function findIncluded(
+  directory: string,
+  paths: readonly string[],
+  { tracked, untracked }: Readonly<Record<'tracked' | 'untracked', readonly string[]>>,
+): Sorted {
   if (paths.length === 0) return { names: [], withheld: [] };
   // The server remembers these paths, so they may come from somebody else.
   const problem = includedProblem(paths);
-  const missing = paths.find((one) => !pathExistsSync(join(directory, one)));
-  if (problem !== null || missing !== undefined)
+  if (problem !== null)
     throw new AppError({
       code: 'CLI_CHECKOUT',
-      message: problem ?? `--include names ${missing}, which ${directory} lacks`,
-      hint: "build it first; or, to do without it: flotilla deploy --include ''",
+      message: problem,
+      hint: "to name no path: flotilla deploy --include ''",
     });
   const above = new Set(paths.flatMap(withParents));
   const { names, withheld } = screenFiles(
     directory,
     (name) => above.has(name) || paths.some((path) => name.startsWith(`${path}/`)),
   );
-  return { names: [...new Set(names).difference(new Set(listed))], withheld };
+  const built = new Set(names).difference(new Set(tracked));
+  const filled = new Set([...built].flatMap(withParents));
+  const missing = paths.find((one) => !filled.has(one));
+  if (missing === undefined) return { names: [...built.difference(new Set(untracked))], withheld };
+  const others = paths.flatMap((one) => (filled.has(one) ? ` --include ${shellWord(one)}` : []));
+  throw new AppError({
+    code: 'CLI_CHECKOUT',
+    message: `--include names ${missing}, but ${directory} has no files to send there, apart from those of Git`,
+    hint: `build it first; or, to do without it: flotilla deploy --include ''${others.join('')}`,
+  });
 }
 
 /** Sorts the files that Git doesn't track into those that travel and those that stay. Without a list, it takes all. */

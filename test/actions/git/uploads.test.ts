@@ -294,7 +294,11 @@ test('untracked files are named, and ignored ones only travel if they are includ
     ['.gitignore', 'www/a', 'www/dist/b'],
     true,
   ]);
-  for (const path of ['gone', '../server', '.git'])
+  // Another clone has the tracked files of a path, but not the built ones.
+  await expect(readCheckout(laptop, env, ['www/dist', 'new'])).rejects.toMatchObject({
+    hint: expect.stringContaining("--include '' --include www/dist"),
+  });
+  for (const path of ['gone', 'www/a', '../server', '.git'])
     await expect(readCheckout(laptop, env, [path])).rejects.toThrow('--include');
   sh('touch www/dump.sql new/a new/b');
   expect((await readCheckout(laptop, env)).warnings[0].split(/[:,] /).slice(-2).sort()).toEqual([

@@ -85,7 +85,8 @@ test('variables and files that reach nothing are named', async () => {
 }, 180_000);
 
 test('an included path is remembered, and its mount is not emptied', async () => {
-  await laptop.ok('deploy --include dist --include conf/dist');
+  await laptop.ok('deploy --include dist');
+  await laptop.ok('deploy --include conf/dist');
   const again = await laptop.ok('deploy --var TAG=latest --var CODE=');
   expect(again).toContain('Nothing has changed');
   expect(again).not.toContain('warning');

@@ -43,7 +43,11 @@ export const deployCommand: Definition = defineCommand('deploy', deploy, (comman
       .option('-f, --file <path>', "Compose files; '': the usual ones; none: generate one", collectText)
       .option('--profile <name>', "Profiles to enable; '': none", collectText)
       .option('--env-file <file>', "First store this file's variables, as `env set` does", collectText)
-      .option('--include <path>', "Also send this path, although Git ignores it; '': none", collectText)
+      .option(
+        '--include <path>',
+        "From now on, also send this path, although Git ignores it; '': forget the former ones",
+        collectText,
+      )
       .option(
         '--var <key=value>',
         'For this version only: a variable for the compose files, such as a tag',
@@ -74,16 +78,18 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   const files = isGenerating
     ? named
     : named?.map((one) => pathInCheckout(resolve(context.cwd, one), checkout));
-  const typed = listed('include');
-  const included = typed && includedPaths(typed, context, directory);
+  const typed = includedPaths(listed('include') ?? [], context, directory);
+  const forgetsIncluded = textList(options['include']).includes('');
   // The connection is made while the files are listed.
   const asking = knownCodeOf(context, project);
-  const remembered = asking.then(
-    (one) => one.included ?? [],
-    () => [],
-  );
+  const including = asking
+    .then(
+      (one) => (forgetsIncluded ? [] : (one.included ?? [])),
+      () => [],
+    )
+    .then((remembered) => [...new Set([...remembered, ...typed])]);
   const [upload, logins] = await Promise.all([
-    readCheckout(directory, context.env, included ?? remembered),
+    readCheckout(directory, context.env, including),
     allLogins(context.env),
   ]);
   const otherTargets = await otherTargetNotes(context, checkout);
@@ -92,6 +98,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   else machine.announce(project);
   for (const line of otherTargets) note(context, line);
   const known = await asking;
+  const included = options['include'] === undefined ? undefined : await including;
   const code = {
     files: files ?? known.files,
     profiles: given.profiles ?? known.profiles,
@@ -102,7 +109,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   await checkName(context, checkout, code);
   const origin = await checkOrigin(context, checkout, known);
   noteOptions(context, project, code);
-  if (included === undefined) checkIncluded(context, checkout, { paths: code.included ?? [], upload });
+  checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const order = { upload, code, inputs: given.inputs };

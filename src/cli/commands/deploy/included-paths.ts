@@ -40,11 +40,15 @@ export function acceptIncluded({ env }: Place, checkout: Checkout, paths: readon
 export function checkIncluded(
   { env, cwd }: Place,
   checkout: Checkout,
-  { paths, upload }: { readonly paths: readonly string[]; readonly upload: Upload },
+  {
+    paths,
+    typed,
+    upload,
+  }: Readonly<Record<'paths' | 'typed', readonly string[]>> & { readonly upload: Upload },
 ): void {
   if (upload.includedFiles.length === 0) return;
   const stored = readJson(acceptedFileOf(env, checkout));
-  const accepted = new Set<unknown>(Array.isArray(stored) ? stored : []);
+  const accepted = new Set<unknown>(Array.isArray(stored) ? stored : []).union(new Set(typed));
   const others = upload.includedFiles.filter(
     (name) => !withParents(name).some((one) => accepted.has(one)),
   );

@@ -70,7 +70,7 @@ export async function findLeftOut(
     inputs?.variables?.[name] === undefined &&
     !isLoaderVariable(name);
   const [names, paths] = [[...loaded.found.used].filter(isLeftOut), unsentInMounts(loaded, upload)];
-  const flags = includeFlags([...(code.included ?? []), ...paths.slice(0, 1)], context.cwd, target);
+  const flags = includeFlags(paths.slice(0, 1), context.cwd, target);
   const { variableHint } = await import('../../../deploy/variable-hint.ts');
   const warnings: string[] = [];
   if (names.length > 0)
