@@ -36,7 +36,12 @@ check_with() {
   printf '%s\n' "$report" | grep -v '^✔' || true
   return $status
 }
-starts_at_boot() { ! has_systemd || systemctl is-enabled --quiet flotilla.service; }
+# start_at_boot [sudo]
+start_at_boot() {
+  has_systemd && ! systemctl is-enabled --quiet flotilla.service || return 0
+  echo "$(uname -n): enabling flotilla.service"
+  "$@" systemctl enable --quiet --now flotilla.service || echo "warning: Flotilla does not start at boot" >&2
+}
 install_deb() {
   has apt-get || fail "this machine has no apt-get; use the tarball"
   [ -s "$here/NODE_ID" ] || apt_get update || true
@@ -45,8 +50,9 @@ install_deb() {
 # Completes the work of a dpkg that was interrupted, without which apt installs nothing.
 complete_dpkg() {
   has apt-get && [ -n "$(dpkg --audit; ls /var/lib/dpkg/updates)" ] || return 0
-  with_apt_lock dpkg --configure --pending --force-confold >/dev/null || true
-  [ -z "$(dpkg --audit)" ] || apt_get install -y --fix-broken --no-remove --no-install-recommends >/dev/null || true
+  echo "$(uname -n): completing the unfinished work of dpkg"
+  with_apt_lock dpkg --configure --pending --force-confold || true
+  [ -z "$(dpkg --audit)" ] || apt_get install -y --fix-broken --no-remove --no-install-recommends || true
 }
 
 # sudo drops the variables of ssh, so the address is passed on as an argument.
@@ -54,8 +60,13 @@ origin=${1:-${SSH_CONNECTION:-}}
 origin=${origin%% *}
 if [ "$(id -u)" != 0 ]; then
   # A member of the group needs no sudo for a server that is set up.
-  if [ -e "$here/keep" ] && id -nG | tr ' ' '\n' | grep -qx flotilla && has haproxy && starts_at_boot; then
-    check_with flotilla && exit
+  if [ -e "$here/keep" ] && id -nG | tr ' ' '\n' | grep -qx flotilla; then
+    if has haproxy && flotilla info >/dev/null 2>&1 && check_with flotilla; then
+      start_at_boot sudo
+      exit
+    fi
+    has haproxy && lack='the installation is incomplete' || lack='HAProxy is not installed'
+    echo "$(uname -n): $lack, so this needs sudo" >&2
   fi
   command -v sudo >/dev/null || fail "log in as root, or install sudo"
   sudo sh "$0" "$origin"
@@ -75,7 +86,10 @@ if [ -s "$here/NODE_ID" ]; then
   [ "$id" = "$(cat "$here/NODE_ID")" ] || fail "this machine is not node $(cat "$here/NODE_ID")"
 elif [ -s "$here/NODE_SETUP" ]; then
   case $(flotilla info --format '{{.Swarm.LocalNodeState}} {{.ServerVersion}}' 2>/dev/null || true) in
-    '' | inactive* | *" $(cat "$here/NODE_VERSION")") ;;
+    # A locked manager runs, but gives no answer.
+    '') [ ! -d "$here/copy" ] || ! has flotilla || ! daemon_pid >/dev/null ||
+      fail "Flotilla runs here, but does not answer; see: flotilla info" ;;
+    inactive* | *" $(cat "$here/NODE_VERSION")") ;;
     *) [ -e "$here/keep" ] || fail "this machine is part of a swarm, whose nodes are upgraded in order: flotilla swarm upgrade" ;;
   esac
 elif command -v flotilla >/dev/null; then
@@ -95,7 +109,7 @@ if [ -s "$here/NODE_SETUP" ] && [ "${SUDO_USER:-root}" != root ]; then
   usermod -aG flotilla "$SUDO_USER"
   echo "$SUDO_USER is now in the group flotilla, which is equivalent to root."
 fi
-complete_dpkg
+[ -s "$here/NODE_ID" ] || complete_dpkg
 
 flotilla=/usr/bin/flotilla
 if [ -e "$here/keep" ]; then
@@ -125,8 +139,7 @@ else
 fi
 
 if [ -s "$here/NODE_SETUP" ]; then
-  starts_at_boot || systemctl enable --quiet --now flotilla.service ||
-    echo "warning: Flotilla does not start at boot on $(uname -n)" >&2
+  start_at_boot
   has haproxy || fail "HAProxy is not installed, so no domain would work"
   check_with $flotilla
 elif [ -s "$here/NODE_TOKEN" ]; then

@@ -32,7 +32,7 @@ fi
 
 # The user's shell there may be any, so the commands are simple.
 there=$(plain_tar -c -z -f - -C "$work" . | ssh "$@" -T -- "$destination" \
-  "sh -c 'd=\$(mktemp -d /var/tmp/flotilla.XXXXXXXX) && { tar -x -o -z -f - -C \$d && echo \$d || rm -r \$d; }'" |
+  "sh -c 'd=\$(mktemp -d /var/tmp/flotilla.XXXXXXXX) && { tar -x -o -z -f - -C \$d && echo && echo \$d || rm -r \$d; }'" |
   grep -x '/var/tmp/flotilla\.[A-Za-z0-9]*') || fail "the package could not be copied to $destination"
 # With a terminal, sudo can ask for a password.
 if [ -t 0 ]; then terminal=-t; else terminal='-n -T'; fi

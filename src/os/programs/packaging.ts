@@ -50,7 +50,7 @@ export function ownCopy(architecture: string): Package {
     message: 'this installation only has the command, so it has no Flotilla for a server',
     hint:
       'install the full npm package or the git URL with `npm install --global`, ' +
-      `or name the .tar.gz of \`make package ARCH=${architecture}\` with --package`,
+      `or name a package as --help describes; \`make package ARCH=${architecture}\` builds one`,
   });
 }
 

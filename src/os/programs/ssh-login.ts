@@ -42,6 +42,8 @@ export async function logIn(
       `-oControlPath=${join(dir, 'socket')}`,
       '-oControlPersist=no',
       ...(target.options ?? []),
+      // With QUIET, a failed login would have no reason.
+      '-oLogLevel=INFO',
     ],
   });
   const command = `sh -c 'echo; echo "flotilla-answer: ${question}"; cat >/dev/null'`;

@@ -167,7 +167,9 @@ test('a Mac adds a node and upgrades the cluster, but not to an older version', 
   const flotilla = 'flotilla --context node1';
   await user(`${flotilla} swarm init; ${flotilla} node add admin@node2`);
   expect(await user(`${flotilla} swarm upgrade --ssh-user admin`)).toContain('Upgraded: node1, node2');
-  const newer = await makePackage(dir, 'tar', '99.0.0');
+  expect((await attempt('flotilla setup admin@node1 --upgrade')).stdout).toContain('swarm upgrade');
+  const later = programVersion.replace(/\d+$/, '99');
+  const newer = await makePackage(dir, 'tar', later);
   await user(`${flotilla} swarm upgrade --ssh-user admin --node node1 ${newer}`);
   for (const line of [
     `${flotilla} swarm upgrade --ssh-user admin`,
@@ -175,9 +177,9 @@ test('a Mac adds a node and upgrades the cluster, but not to an older version', 
   ])
     expect(await attempt(line)).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('has version 99.0.0'),
+      stdout: expect.stringContaining(`has version ${later}`),
     });
   expect(await user(`${flotilla} node ls --format {{.EngineVersion}}`)).toBe(
-    `99.0.0\n${programVersion}`,
+    `${later}\n${programVersion}`,
   );
 });

@@ -87,8 +87,7 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
   const unlockKey = await unlockKeyOf(client);
   const destinationOf = (node: NodeSummary): string =>
     node.isSelf && client.remoteHost === undefined ? '' : (node.address ?? node.hostname);
-  // The first node is left out, because nothing has changed if it fails.
-  for (const { node } of steps.slice(1)) {
+  for (const { node } of steps) {
     const destination = destinationOf(node);
     if (
       destination !== '' &&
@@ -96,7 +95,7 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
     )
       throw installFailure(
         `nothing was upgraded, because ssh can't log in to ${node.hostname} at ${destination}`,
-        `settings in ~/.ssh/config and known_hosts must cover ${destination}; or use --ssh-user and --ssh-option`,
+        `settings in ~/.ssh/config and known_hosts must cover ${destination}; or use --ssh-user, and -o ProxyJump=HOST for a private address`,
       );
   }
   for (const [index, { node, path, version }] of steps.entries()) {

@@ -1,6 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
 import { programVersion } from '../../../base/version.ts';
-import { compareVersions } from '../../../model/node-version.ts';
 import { ownCopy, type Package, runPackaging } from '../../../os/programs/packaging.ts';
 import { type FailedLogin, logIn } from '../../../os/programs/ssh-login.ts';
 import { sshArguments, type SshTarget } from '../../../os/programs/ssh-stream.ts';
@@ -78,7 +77,8 @@ export function packageFor({ target, architecture }: Server, given: Package | nu
 
 /** An upgrade to this installation must not take a machine back to an older version. Errors: CLI_INSTALL. */
 export function refuseDowngrade(host: string, version: string | undefined): void {
-  if (version !== undefined && compareVersions(version, programVersion) > 0)
+  const [theirs = '', ours = ''] = [version ?? '', programVersion].map((one) => one.split('-')[0]);
+  if (theirs.localeCompare(ours, 'en', { numeric: true }) > 0)
     throw installFailure(
       `nothing was upgraded, because ${host} has version ${version}, and this installation has ${programVersion}`,
       'upgrade this installation first',

@@ -37,7 +37,8 @@ async function run({ args: [given = ''], options }: Parsed, context: CliContext)
   const file = text(options['package']);
   const chosen = file === null ? null : await readPackage(absolutePath(file, context.cwd));
   await err.write(`Setting up ${target.host}\n`);
-  const version = await install(target, { chosen, isUpgrade: options['upgrade'] === true }, context);
+  const isUpgrade = options['upgrade'] === true;
+  const version = await install(target, { chosen, isUpgrade }, context);
   if (findContext(env, name) === null)
     await storeContext(env, { name, host: address, description: '', meta: {} });
   Object.assign(env, {
@@ -47,12 +48,12 @@ async function run({ args: [given = ''], options }: Parsed, context: CliContext)
     FLOTILLA_ACCESS_TOKEN: '',
   });
   await (await context.daemon()).call(ping, {});
+  await context.out.write(`${target.host} runs Flotilla ${version}, and has the context ${name}.\n`);
   if (version !== programVersion)
     await err.write(
-      `warning: this command has version ${programVersion}; --upgrade or --package gives the server another version\n`,
+      `warning: this command has version ${programVersion}; to install that there, add --upgrade\n`,
     );
-  await context.out.write(`${target.host} runs Flotilla ${version}, and has the context ${name}.\n`);
-  await link(context, name);
+  if (!isUpgrade) await link(context, name);
 }
 
 /** Installs Flotilla or completes its installation, in one login. Returns the server's version. */
@@ -67,7 +68,7 @@ async function install(
     chosen === null && !isUpgrade && server.version !== undefined
       ? { path: '--keep', version: server.version }
       : packageFor(server, chosen);
-  const purpose = { NODE_SETUP: 'yes', NODE_VERSION: version };
+  const purpose = { NODE_SETUP: 'yes', NODE_VERSION: chosen?.version };
   if (!(await installOn(server.target, { payload: path, purpose }, env)))
     throw installFailure(`${target.host} is not ready`, 'fix the error above, and run this again');
   if (!server.isRoot && (await stopSharing(target, env)))
