@@ -12,6 +12,7 @@ afterAll(() => world.run('compose -p shop down -v -t 0'.split(' ')), 90_000);
 const ok = async (line: string) => (await world.ok(line.split(' '))).stdout.trim();
 const sql = (text: string) =>
   world.run(['exec', '-p', 'shop', 'web', 'sh', '-c', `psql "$DATABASE_URL" -qAt -c "${text}"`]);
+const rows = async () => (await sql('select count(*) from orders')).stdout.trim();
 
 test('files with a former password come back with the commands that mend the login', async () => {
   await needDebian('git=git', 'restic=restic');
@@ -26,7 +27,8 @@ test('files with a former password come back with the commands that mend the log
   await ok('volume backup --init shop_db-data');
   await ok('volume restore shop_db-data');
   const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
-  await sql("alter user app password 'second-one'");
+  await expect.poll(rows, { timeout: 120_000, interval: 1_000 }).toBe('1');
+  expect((await sql("alter user app password 'second-one'")).code).toBe(0);
   await ok('env set shop DB_PASSWORD=second-one');
   await ok('env apply shop');
 
@@ -35,5 +37,5 @@ test('files with a former password come back with the commands that mend the log
   expect(output).not.toContain('second-one');
   for (const [, line] of output.matchAll(/flotilla (?:--host \S+ )?(env [\w -]*\w)/g))
     await shop.ok(line);
-  expect((await sql('select count(*) from orders')).stdout.trim()).toBe('1');
+  expect(await rows()).toBe('1');
 }, 300_000);
