@@ -26,11 +26,18 @@ if [ "$home" != "$prefix" ]; then
   sync -f "$prefix.new"
   [ ! -e "$prefix" ] || mv "$prefix" "$prefix.old"
   mv "$prefix.new" "$prefix"
+  rm -rf "$prefix.old"
 fi
 # SELinux only lets systemd start programs with the labels of their place.
 ! has restorecon || restorecon -R "$prefix"
 
 mkdir -p /usr/local/bin "${unit%/*}"
+# A link is a unit that the administrator has masked. systemd would also take an empty file for that.
+if [ ! -L "$unit" ]; then
+  sed "s|@HOME@|$prefix|" "$prefix/packaging/flotilla.service" >"$unit.new"
+  mv "$unit.new" "$unit"
+fi
+# The command comes after the unit, because `flotilla setup` keeps an installation that has it.
 # A link of `npm install --global` is npm's to change.
 case $(readlink /usr/local/bin/flotilla) in
   *node_modules/*) ;;
@@ -40,6 +47,4 @@ esac
 [ ! -d "$prefix/share" ] || (cd "$prefix" && find share -type f | while read -r file; do
   mkdir -p "/usr/local/${file%/*}" && ln -sfn "$prefix/$file" "/usr/local/$file"
 done)
-# A link is a unit that the administrator has masked.
-[ -L "$unit" ] || sed "s|@HOME@|$prefix|" "$prefix/packaging/flotilla.service" >"$unit"
 "$prefix/packaging/activate.sh" $when

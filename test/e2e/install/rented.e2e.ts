@@ -52,6 +52,8 @@ beforeAll(async () => {
   chmodSync(dir, 0o755);
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [first, second, laptop] = lab.machines;
+  // The machines of other tests would see what the Mac puts together there.
+  laptop.shell('mount -t tmpfs tmp /var/tmp');
   for (const server of [first, second]) {
     giveOwnSystem(server);
     await ok(server, 'chmod a+x $HOME $HOME/..; rm -f /etc/apt/sources.list.d/*; dpkg --purge haproxy');
@@ -128,8 +130,8 @@ test('the same command completes a setup that was killed at any step, and needs 
     // dpkg is configuring HAProxy.
     ['/usr/sbin/update-rc.d'],
     ['/usr/bin/mv', '*flotilla.new*'],
-    ['/usr/bin/ln', '*/usr/local/bin/flotilla'],
     ['/usr/bin/sed', '*flotilla.service'],
+    ['/usr/bin/ln', '*/usr/local/bin/flotilla'],
   ];
   for (const [program, pattern = '*'] of steps) {
     await ok(second, `${checkout}/test/vm/interrupt.sh ${program} '${pattern}'`);
