@@ -58,7 +58,9 @@ export function checkIncluded(
     message:
       `another checkout has given ${checkout.name} an --include, ` +
       `which would send these ignored files of yours: ${firstOf(others, 10)}`,
-    hint: `if they belong on the server: flotilla deploy ${includeFlags(paths, cwd, checkout)}; --dry-run lists them all`,
+    hint:
+      `if they belong on the server: flotilla deploy ${includeFlags(paths, cwd, checkout)}; ` +
+      '--dry-run lists them all',
   });
 }
 

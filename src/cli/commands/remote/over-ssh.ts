@@ -95,7 +95,8 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
     )
       throw installFailure(
         `nothing was upgraded, because ssh can't log in to ${node.hostname} at ${destination}`,
-        `settings in ~/.ssh/config and known_hosts must cover ${destination}; or use --ssh-user, and -o ProxyJump=HOST for a private address`,
+        `settings in ~/.ssh/config and known_hosts must cover ${destination}; ` +
+          'or use --ssh-user, and -o ProxyJump=HOST for a private address',
       );
   }
   for (const [index, { node, path, version }] of steps.entries()) {

@@ -30,7 +30,10 @@ export function loginOf(
   };
 }
 
-/** Returns the command that stores a password of a revision again. null: no variable that differs from `stored` had it. */
+/**
+ * Returns the command that stores a password of a revision again.
+ * null: no variable that differs from `stored` had that password.
+ */
 export function commandToStoreAgain(
   view: View,
   revision: RevisionObject,
