@@ -44,6 +44,7 @@ import type { Senders } from './uploads/senders.ts';
 import { RunLog } from './run-log.ts';
 import type { RunJob } from '../../model/source-jobs.ts';
 import { closingOf } from './closing-lines.ts';
+import { type Pulling, restoreTags } from './restore-tags.ts';
 import { storeBases } from './store-bases.ts';
 import type { BaseImages } from '../../model/base-images.ts';
 
@@ -86,6 +87,7 @@ export class CommitRun {
   #releaseId: string | undefined;
   #isCancelling = false;
   #bases: BaseImages | undefined;
+  #pulling: Pulling | undefined;
 
   constructor(parts: RunParts, subject: Subject, term: AbortSignal) {
     const { project, run, source } = subject;
@@ -145,6 +147,8 @@ export class CommitRun {
       bases: this.#bases,
       isDeployed: ended.state === 'deployed',
     });
+    if (this.#pulling !== undefined && ended.state === 'failed')
+      await restoreTags(this.#parts, project, { ...this.#pulling, signal: this.#term });
     await this.#endSettlement(ended);
     await this.#tidyImages();
     await this.#store({ ending: undefined, ...ended, ...closing, endedMs: clock.nowMs() });
@@ -217,6 +221,8 @@ export class CommitRun {
       { project, settings },
       { ...place, isUpload: !isOfRepository(this.#run()) },
     );
+    const allLogins = [...logins, ...(settings.logins ?? [])];
+    if (inputs?.pull === true) this.#pulling = { startedMs: clock.nowMs(), logins: allLogins };
     this.#hideVariables();
     settlementsOf(this.#parts.queries).delete(project);
     const lent = access.lend({
@@ -237,7 +243,7 @@ export class CommitRun {
           inputs,
           ignoredMounts,
           jail: place.jail,
-          logins: [...logins, ...(settings.logins ?? [])],
+          logins: allLogins,
           env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() },
         },
         AbortSignal.any([this.#term, kill.signal]),

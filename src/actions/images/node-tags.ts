@@ -33,7 +33,9 @@ export const nodeTagActions: readonly Action[] = [
     if (had === null || had.digest === null || had.digest === digest) return null;
     if ((had.ageMs ?? Infinity) <= ageMs) return null;
     const credentials = credentialsOf(logins);
-    const { id } = await images.pull({ ...name, reference: digest, credentials, signal });
+    const { id } =
+      (await images.get(digest)) ??
+      (await images.pull({ ...name, reference: digest, credentials, signal }));
     await nameImage(images, name.reference, { id, digest, chosenMs });
     return null;
   }),

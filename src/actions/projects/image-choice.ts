@@ -190,7 +190,7 @@ export class ImageChoice {
     const moved = this.#choices.filter((one) => one.pin?.digest !== one.service?.image?.digest);
     for (const { name, pin } of new Map(moved.map((one) => [keyOf(one), one])).values())
       if (pin?.digest != null && !name.reference.includes('@'))
-        this.#lookups.renew(nodeIds, name, { digest: pin.digest, chosenMs: pin.chosenMs ?? 0 });
+        void this.#lookups.renew(nodeIds, name, { digest: pin.digest, chosenMs: pin.chosenMs ?? 0 });
   }
 
   #isToRenew({ name, policy, service, isKept, pin }: Choice): boolean {

@@ -80,20 +80,20 @@ export class TagLookups {
   }
 
   /**
-   * A later `up` on these nodes takes the image that they have with this name, so it must not stay an older one. Nobody
-   * waits for this, and a node that fails keeps its image.
+   * Gives the name to this image on the nodes that have it for another one, because a later `up` on such a node takes
+   * the image with that name. A node that fails keeps its image.
    */
-  renew(
+  async renew(
     nodeIds: readonly string[],
     name: ImageName,
     { digest, chosenMs }: { readonly digest: string; readonly chosenMs: number },
-  ): void {
+  ): Promise<void> {
     const { node, clock } = this.#parts;
     const body = { ...name, digest, ageMs: clock.nowMs() - chosenMs, logins: this.#loginsFor(name) };
-    for (const id of new Set(nodeIds))
-      node(id)
-        .call(renewTagOnNode, { body }, timeout(clock, renewalMsMax))
-        .catch(() => undefined);
+    using late = timeout(clock, renewalMsMax);
+    await Promise.allSettled(
+      [...new Set(nodeIds)].map((id) => node(id).call(renewTagOnNode, { body }, late)),
+    );
   }
 
   async #resolveOn(

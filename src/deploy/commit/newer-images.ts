@@ -81,7 +81,8 @@ async function* chooseBase(
     }
     if (isAsked)
       throw new AppError({ code: error.code, message, hint: 'try again, or deploy without --pull' });
-    yield { kind: 'warning', message: `${message}; the build goes on with the former image` };
+    if (known?.pin !== undefined || tagged !== null)
+      yield { kind: 'warning', message: `${message}; the build goes on with the former image` };
     return { ...known, askedMs };
   }
 }

@@ -14,7 +14,7 @@ usePrivateRegistry(
   (host) => void (registry = host),
 );
 afterAll(async () => {
-  for (const name of ['shop', 'site', 'local'])
+  for (const name of ['shop', 'site', 'local', 'checked'])
     await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 60_000);
 
@@ -149,6 +149,7 @@ test('--pull renews all but the added database, moves no tag of a base, and a fa
     output: expect.stringContaining('grep one'),
   });
   await laptop.ok('deploy');
+  expect(await read('api', '/version')).toBe('one');
   laptop.write(dockerfile());
   await laptop.ok('deploy --pull');
   const built = await read('web', '/built');
@@ -160,6 +161,25 @@ test('--pull renews all but the added database, moves no tag of a base, and a fa
     'one',
   ]);
   expect(await ok(`run --rm ${registry}/base cat /version`)).toBe('one');
+}, 180_000);
+
+test('a pulled image that has failed holds up no later deployment', async () => {
+  const api = {
+    ...idle,
+    image: `${registry}/checked`,
+    command: 'sh -c "grep good /version && sleep 1d"',
+  };
+  const fileWith = (environment) => ({
+    'compose.yaml': JSON.stringify({ services: { api: { ...api, environment } } }),
+  });
+  await publish('good', 'checked');
+  const checked = laptopOf(world, 'checked', fileWith({}));
+  await checked.ok('deploy');
+  await publish('bad', 'checked');
+  expect(await checked.run('deploy --pull')).toMatchObject({ code: 1 });
+  checked.write(fileWith({ FIX: '1' }));
+  await checked.ok('deploy');
+  expect(await ok('exec checked-api-1 cat /version')).toBe('good');
 }, 180_000);
 
 test("a base that --pull has chosen is named, and gives way when the server's tag is moved", async () => {
