@@ -1,6 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { withoutBucketInHost } from '../../base/bucket-host.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, timeout } from '../../base/clock.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import { wrongInput } from '../../base/error-fact.ts';
 import { isRecord, parseTrustedJson } from '../../base/record.ts';
@@ -61,6 +61,7 @@ export async function restic(
   );
   const flags = files.map(({ flag, fd }) => `${flag}=/proc/${process.pid}/fd/${fd}`);
   const chunks: Uint8Array[] = [];
+  const hasStarted = !signal.aborted;
   try {
     const running = runPiped(['restic', ...argv, ...flags], {
       input: watch.excusing(input),
@@ -68,7 +69,7 @@ export async function restic(
       environment: { ...variables, HOME: '/root', RESTIC_CACHE_DIR: cacheDir },
       cwd,
       signal,
-      // It then removes its lock.
+      // It then removes the lock that it holds.
       stopSignal: 'SIGINT',
       onStart: (pid) => (mayBeIdle ? undefined : watch.start(pid)),
       onMessage: (line) => {
@@ -88,7 +89,19 @@ export async function restic(
   } finally {
     watch.stop();
     for (const { fd } of files) closeFd(fd);
+    const mayHaveLock = argv[0] !== 'unlock' && !argv.includes('--no-lock');
+    if (hasStarted && mayHaveLock && repository.signal.aborted) await removeLeftLock(repository);
   }
+}
+
+/**
+ * Removes the lock that restic leaves if it is stopped while it takes that lock. Only this machine can tell that the
+ * process has ended, so other nodes would have to wait for half an hour.
+ */
+async function removeLeftLock(repository: Repository): Promise<void> {
+  using signal = timeout(repository.clock, endMsMax);
+  // The caller gets the reason for the stop, and a lock that stays expires by itself.
+  await restic({ ...repository, signal }, ['unlock', '--quiet']).catch(() => undefined);
 }
 
 type StallWatch = {

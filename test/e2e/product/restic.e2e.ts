@@ -115,6 +115,15 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
     );
   });
 
+  test('leaves no lock if it is stopped while it takes that lock', { timeout }, async () => {
+    const stop = new AbortController();
+    onLock = () => stop.abort(new Error('cancelled'));
+    const saving = restic.backUp({ ...repository, signal: stop.signal }, source, ['stopped']);
+    await expect(saving).rejects.toThrow('cancelled');
+    onLock = null;
+    expect(locks()).toEqual([]);
+  });
+
   test(
     'restores past a stale lock without write access, and removes that lock before a backup',
     { timeout },
