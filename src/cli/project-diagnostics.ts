@@ -24,14 +24,19 @@ export async function warn(context: DiagnosticsContext, found: FileDiagnostics):
 /** Ends the command with an error. Prints the reasons of a ProjectError first, each with its position. */
 export async function refuse(context: DiagnosticsContext, error: unknown): Promise<never> {
   if (!(error instanceof ProjectError)) throw error;
-  const { code, message, reasons: diagnostics, sources } = error;
-  const isOfFiles = code === 'CLI_INVALID_PROJECT';
-  context.err.write(await printed(context, { diagnostics, sources }, { areWarningsBrief: isOfFiles }));
-  if (isOfFiles) throw new AppError({ code, message });
-  if (code !== 'CLUSTER_DEPLOYMENT_REFUSED') throw new ExitWith(1);
-  throw new AppError({
+  const { code, reasons: diagnostics, sources } = error;
+  const areWarningsBrief = code === 'CLI_INVALID_PROJECT';
+  context.err.write(await printed(context, { diagnostics, sources }, { areWarningsBrief }));
+  throw withoutReasons(error);
+}
+
+/** What ends a command that has printed the reasons of this error itself. */
+export function withoutReasons({ code, message, reasons }: AppError): AppError | ExitWith {
+  if (code === 'CLI_INVALID_PROJECT') return new AppError({ code, message });
+  if (code !== 'CLUSTER_DEPLOYMENT_REFUSED') return new ExitWith(1);
+  return new AppError({
     code,
-    message: `the application was rejected for ${diagnostics.length} reasons; nothing was changed`,
+    message: `the application was rejected for ${reasons.length} reasons; nothing was changed`,
   });
 }
 

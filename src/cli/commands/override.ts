@@ -1,7 +1,7 @@
 import { changeOverride } from '../../api/overrides.ts';
 import { readOverride } from '../../api/revisions.ts';
 import { inspectAccess } from '../../api/swarm.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { overrideCharsMax, type OverrideEdit } from '../../model/revisions/override.ts';
 import { text, usage } from '../compose/options.ts';
@@ -10,7 +10,7 @@ import type { Definition, Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
 import { readTextInput } from '../open-input.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
-import { printed } from '../project-diagnostics.ts';
+import { printed, withoutReasons } from '../project-diagnostics.ts';
 import { runChange } from '../run-change.ts';
 import { defineAppCommand, isAppName } from '../application/app-command.ts';
 import { awaitRuns } from '../application/await-runs.ts';
@@ -146,7 +146,7 @@ export async function editOverride(
 ): Promise<void> {
   const client = await context.daemon();
   await awaitRuns(context, project);
-  let findings = '';
+  let diagnostics: Diagnostic[] = [];
   try {
     await runChange({
       context,
@@ -155,15 +155,15 @@ export async function editOverride(
         for await (const one of client.events(changeOverride, { project, body }, signal)) {
           if (one.kind === 'change') yield one.event;
           // Each list has the earlier findings, too. NOTE: they come from the loader of this program.
-          else if (one.kind === 'diagnostics')
-            findings = await printed(context, {
-              diagnostics: one.diagnostics as Diagnostic[],
-              sources: {},
-            });
+          else if (one.kind === 'diagnostics') diagnostics = one.diagnostics as Diagnostic[];
         }
       },
     });
+  } catch (error) {
+    const hasReasons = diagnostics.some((one) => one.severity === 'error');
+    throw hasReasons && isAppError(error) ? withoutReasons(error) : error;
   } finally {
-    await context.err.write(findings);
+    if (diagnostics.length > 0)
+      await context.err.write(await printed(context, { diagnostics, sources: {} }));
   }
 }
