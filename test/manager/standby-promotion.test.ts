@@ -167,7 +167,10 @@ describe('with backups of the application', () => {
         timeMs: clock.nowMs(),
       }),
     );
-    expect(oldCopyIn(draft.view)).toMatchObject({ causeEndedMs: clock.nowMs() });
+    expect(oldCopyIn(draft.view)).toMatchObject({
+      causeEndedMs: clock.nowMs(),
+      fix: expect.stringMatching(/^wait a moment.*; if this stays, \w/),
+    });
   });
 
   test('the problems of a lost node offer the promotion first, and then a removal that works', async () => {

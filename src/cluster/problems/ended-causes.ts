@@ -33,7 +33,9 @@ export function withEndedCauses(
     const outage = outageOf(facts.view, problem);
     const recoveredMs = outage === undefined ? null : recoveryFrom(facts, problem, outage);
     if (recoveredMs !== null) {
-      const fix = `wait a moment: the application is recovering from the loss of ${outage?.node.hostname}`;
+      const wait = `wait a moment: the application is recovering from the loss of ${outage?.node.hostname}`;
+      // A copy can fail for a reason of its own meanwhile, and only its fix names that.
+      const fix = problem.subject.type === 'volume' ? `${wait}; if this stays, ${problem.fix}` : wait;
       return { ...rest, causeEndedMs: recoveredMs, fix };
     }
     if (problem.kind !== 'route-failing') return problem;
