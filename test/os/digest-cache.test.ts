@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -27,6 +35,18 @@ test('only reads files that have changed, or have no stamp', () => {
   };
   expect(namesRead({ same: '1', changed: '1', fresh: '' })).toEqual(['same', 'changed', 'fresh']);
   expect(namesRead({ same: '1', changed: '2', fresh: '' })).toEqual(['changed', 'fresh']);
+});
+
+test('forgets a directory that has not been used for a month', () => {
+  const { cacheDir } = makeDirs();
+  const use = (dir) => cachedDigests({ dir, cacheDir }, [{ name: 'a', stamp: '1' }], () => 'digest');
+  const lists = () => readdirSync(join(cacheDir, 'digests'));
+  for (const dir of ['old', 'used again']) use(dir);
+  const longAgo = new Date(Date.now() - 31 * 24 * 3_600_000);
+  for (const name of lists()) utimesSync(join(cacheDir, 'digests', name), longAgo, longAgo);
+  use('used again');
+  use('new');
+  expect(lists().sort()).toEqual(['new', 'used again'].map(sha256Of).sort());
 });
 
 test.each(['', 'page', 'link'])(

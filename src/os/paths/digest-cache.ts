@@ -1,9 +1,20 @@
 import { hash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 
 /** `stamp`: see `stampOf`. The digest of a file with an empty stamp is not remembered. */
 type Stamped = { readonly name: string; readonly stamp: string };
+
+const unusedMsMax = 30 * 24 * 3_600_000;
 
 /** Finds the digests of these files of `dir`. It only calls `read` for those that have changed since the last call. */
 export function cachedDigests<File extends Stamped>(
@@ -44,8 +55,17 @@ function writeCache(path: string, lines: readonly string[]): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     writeFileSync(`${path}.${process.pid}`, lines.join('\0'), { mode: 0o600 });
+    const isNew = !existsSync(path);
     renameSync(`${path}.${process.pid}`, path);
+    if (isNew) removeUnused(dirname(path));
   } catch {
     // A pipeline may have no home directory. It then reads all files each time.
   }
+}
+
+/** Removes the lists of directories that nobody has deployed for a month. Each use writes its list again. */
+function removeUnused(listsDir: string): void {
+  const oldestMs = Date.now() - unusedMsMax;
+  for (const path of readdirSync(listsDir).map((name) => `${listsDir}/${name}`))
+    if (statSync(path).mtimeMs < oldestMs) rmSync(path, { force: true });
 }
