@@ -39,6 +39,19 @@ test('an empty snapshot is not offered as the former data', () => {
   ]);
 });
 
+test.for([
+  [900, 1],
+  [1_000, 0],
+  [undefined, 1],
+])('replaced data of 1,000 bytes is offered beside %s new bytes %s times', ([sizeBytes, count]) => {
+  const [former, newest] = snapshots('a A 1', 'b A 2');
+  const all = [
+    { ...former, sizeBytes: 1_000 },
+    { ...newest, sizeBytes },
+  ];
+  expect(chooseSnapshot(all, { installation: 'A', nowMs }).warnings).toHaveLength(count);
+});
+
 test('a schedule only counts what its installation has made', () => {
   const all = snapshots('old', 'a A 1', 'b A 2', 'c B 2', 'd A.7 2');
   expect(ofSchedule(all, { schedule: 'data', installation: 'A' })).toEqual([all[1], all[2]]);

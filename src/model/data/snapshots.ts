@@ -138,11 +138,13 @@ export function chooseSnapshot<T extends Tagged>(
   const former = all.findLast(
     (one) =>
       isRelated(one, maker) &&
-      !isEmpty(one) &&
+      sizeOf(one) !== 0 &&
       factOf(one, 'origin') !== factOf(snapshot, 'origin') &&
       all.indexOf(one) < all.indexOf(snapshot),
   );
-  if (former !== undefined)
+  // An unknown size fails this comparison, so that snapshot is offered.
+  const hasAsMuch = former !== undefined && sizeOf(snapshot) >= sizeOf(former);
+  if (former !== undefined && !hasAsMuch)
     warnings.push(
       'an earlier restore, promotion or removal replaced the data. Usually, nothing needs doing. ' +
         `If the data has been empty or wrong since then, you may want the older snapshot ${offer(former)}`,
@@ -150,9 +152,9 @@ export function chooseSnapshot<T extends Tagged>(
   return { snapshot, warnings };
 }
 
-/** The tag of a manifest has the size of its whole backup. Older versions of restic don't list sizes. */
-function isEmpty(snapshot: Tagged): boolean {
-  return Number(factOf(snapshot, 'size') ?? snapshot.sizeBytes) === 0;
+/** The tag of a manifest has the size of its whole backup. NaN: older versions of restic don't list sizes. */
+function sizeOf(snapshot: Tagged): number {
+  return Number(factOf(snapshot, 'size') ?? snapshot.sizeBytes);
 }
 
 /** The snapshots that this installation has made for a schedule. */
