@@ -48,7 +48,8 @@ export type ProjectLogEvent = ValueOf<typeof projectLogEvent>;
 export const projectLogEvent = named(
   'ProjectLogEvent',
   "The output of an application's containers, their exits, and replacements. `containers` comes first " +
-    "and lists their names. `unreachable`: a node whose containers' output is missing from here on.",
+    "and lists their names. `unreachable`: a node whose containers' output is missing from here on. " +
+    '`replaced`: when the container of this line was replaced.',
   variants('kind', {
     containers: object({ kind: oneOf('containers'), names: texts }),
     line: object({
@@ -59,6 +60,7 @@ export const projectLogEvent = named(
       time: text,
       text,
       isPartial: flag,
+      replaced: optional(text),
     }),
     exited: object({
       kind: oneOf('exited'),

@@ -60,7 +60,10 @@ export async function followProject(options: FollowOptions): Promise<void> {
     }
   }
   async function* events(): AsyncGenerator<ProjectLogEvent> {
-    if (options.isPrevious === true) return yield* client.events(previousProjectLogs, range, signal);
+    if (options.isPrevious === true) {
+      const replaced = client.events(previousProjectLogs, range, signal);
+      return yield* options.printer.hasPrefix ? withDividers(replaced) : replaced;
+    }
     const present = client.events(projectLogs, { ...range, ...following }, signal);
     const logs = options.withPrevious === true ? [previous(), present] : [present];
     // A merge would hold old lines back until a present container prints its next one.
@@ -98,5 +101,19 @@ export async function followProject(options: FollowOptions): Promise<void> {
     throw error;
   } finally {
     printer.finish();
+  }
+}
+
+/** Adds a line where a later container with the same name begins, because that usually is another version. */
+async function* withDividers(events: AsyncIterable<ProjectLogEvent>): AsyncGenerator<ProjectLogEvent> {
+  const newest = new Map<string, string>();
+  for await (const event of events) {
+    if (event.kind === 'line' && event.replaced !== undefined) {
+      const known = newest.get(event.container) ?? event.replaced;
+      const text = `[flotilla: another container begins here, which ran until ${event.replaced}]`;
+      if (event.replaced > known) yield { ...event, stream: 'stderr', text, isPartial: false };
+      if (event.replaced >= known) newest.set(event.container, event.replaced);
+    }
+    yield event;
   }
 }

@@ -44,7 +44,7 @@ function nodeWith(...logs: number[][]) {
     logs.map((times, slot) => ({
       serviceName: 'web',
       slot,
-      removedMs: 1,
+      removedMs: 100 + (times[0] ?? 0),
       lines: { [Symbol.asyncIterator]: () => read(times) },
     }));
   const context = { clock, engine: { containers: { previousLogs } }, queries: { tasks: () => [] } };
@@ -80,10 +80,17 @@ test.for([
   [{ since: 2, untilMs: 50 }, '2 3 4 5 6 7 8 9'],
   [{ since: 2, untilMs: 50, tail: 1 }, '5 6 7 8 9'],
   [{ since: 2, untilMs: 50, follow: true }, '2 3 4 5 7 8 9 6'],
-  [{ isPrevious: true }, '2 9 3 7 1 5 99 4 8'],
+  [{ isPrevious: true }, '1 5 99 2 9 3 7 4 8'],
 ])('with %j, the logs of three nodes and two versions are %s', async ([options, expected]) => {
   const nodes = { a: nodeWith([2, 9], [], [3, 7]), released, c: nodeWith([4, 8]) };
   expect(await printed(nodes, options)).toBe(expected);
+});
+
+test('a line divides the versions of a replica, also if they were on different nodes', async () => {
+  const nodes = { a: nodeWith([4]), b: nodeWith([2], [3]) };
+  expect(await printed(nodes, { isPrevious: true, printer: { hasPrefix: true } })).toMatch(
+    /^web-0 +\| 2 web-1 +\| 3 web-0 +\| \[flotilla: another container begins [^|]*\| 4$/,
+  );
 });
 
 test('a node only has the logs open that overlap in time, and closes them when the reader leaves', async () => {

@@ -88,8 +88,11 @@ export const previousLogActions: readonly Action[] = [
         }
         for (const one of lastOfEach(held, tail ?? 0)) yield eventOf(project, one);
       });
-      if (isPeriod(input)) yield* mergeByTime(logs, (one) => (one.kind === 'line' ? one : null));
-      else for (const log of logs) yield* log;
+      yield* mergeByTime(logs, (one) => {
+        if (one.kind !== 'line') return null;
+        // Without a period, each container's lines stay together, and the newest container comes last.
+        return isPeriod(input) ? one : { ...one, time: `${one.replaced} ${one.container}` };
+      });
     },
   ),
 ];
@@ -138,7 +141,11 @@ async function* linesOnNode(
   }
 }
 
-function eventOf(project: string, { serviceName: service, slot, line }: KeptLine): ProjectLogEvent {
+function eventOf(
+  project: string,
+  { serviceName: service, slot, removedMs, line }: KeptLine,
+): ProjectLogEvent {
   const { timeMs: _, ...rest } = line;
-  return { kind: 'line', container: `${project}-${service}-${slot}`, service, ...rest };
+  const replaced = new Date(removedMs).toISOString();
+  return { kind: 'line', container: `${project}-${service}-${slot}`, service, replaced, ...rest };
 }

@@ -67,7 +67,7 @@ services:
   expect(await ok('compose -p half exec -T worker env')).toMatch(/^V=1$/m);
   const previous = await ok('compose -p half logs --previous');
   expect(previous.match(/migrated to \d/g)).toEqual(['migrated to 1', 'migrated to 2', 'migrated to 3']);
-  expect(previous).toContain('| web 3');
+  expect(previous).toMatch(/\| web 2\n[^]*web-1 +\| \[flotilla: another container begins[^]*\| web 3/);
   const lastHour = await ok('compose -p half logs --since 1h --no-log-prefix worker');
   expect(lastHour).toMatch(/^worker 1\nworker 2\n[^]*worker 1\n$/);
   expect(await ok('compose -p half logs --no-log-prefix worker')).toBe('worker 1\n');
