@@ -19,6 +19,8 @@ export type ContainerCommand = {
 };
 
 const messagesLengthMax = 500;
+/** A dump comes in pieces of a few kilobytes. Passing each one on by itself costs more than copying its bytes. */
+const batchBytes = 256 * 1024;
 
 /** The running container with the volume `name`. `container` chooses among several. */
 export function containerFor(
@@ -44,12 +46,19 @@ export function runDump<T>(
   return inContainer({ ...wanted, command: strictly(wanted.command) }, {}, async (session) => {
     const output = new PassThrough();
     let messages = '';
+    const batch: Uint8Array[] = [];
+    let heldBytes = 0;
     session.onOutput((stream, chunk) => {
-      if (stream === 'stdout') return writeChunk(output, Buffer.from(chunk));
-      messages = (messages + Buffer.from(chunk).toString('utf8')).slice(-messagesLengthMax);
-      return undefined;
+      if (stream === 'stderr') {
+        messages = (messages + Buffer.from(chunk).toString('utf8')).slice(-messagesLengthMax);
+        return undefined;
+      }
+      batch.push(Buffer.from(chunk));
+      if ((heldBytes += chunk.length) < batchBytes) return undefined;
+      heldBytes = 0;
+      return writeChunk(output, Buffer.concat(batch.splice(0)));
     });
-    const exitCode = session.exitCode.finally(() => output.end());
+    const exitCode = session.exitCode.finally(() => output.end(Buffer.concat(batch)));
     exitCode.catch(() => undefined);
     async function* checked(): AsyncGenerator<Uint8Array, void, undefined> {
       let isEmpty = true;
