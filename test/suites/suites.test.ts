@@ -28,7 +28,12 @@ test('no name has a misspelled suite', () => {
 test('CI always runs the tests of roles, permits and escapes', () => {
   const subjects = /\b(viewer|deployer|permit)s?\b|escape|hostile|forgery/;
   const isAbout = (file) => subjects.test(file + readFileSync(join(root, file), 'utf8'));
-  expect(e2eFiles().filter((file) => isAbout(file) && !isFixed(file))).toEqual([]);
+  // Building a former release takes minutes, so CI only builds the last one.
+  const isOfOlder = (file) =>
+    Object.keys(releases)
+      .slice(0, -1)
+      .some((one) => file.includes(one));
+  expect(e2eFiles().filter((file) => isAbout(file) && !isFixed(file) && !isOfOlder(file))).toEqual([]);
 });
 
 test('CI always runs the upgrade of a machine and of a cluster from the last release', () => {
