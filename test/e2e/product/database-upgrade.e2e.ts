@@ -107,6 +107,11 @@ test('an upgrade keeps the rows and the former files, and later changes keep the
   await shop.ok('rollback -p shop');
   expect(await ok('ps -q --filter name=shop-db')).toBe(container);
   await ok('database rm shop postgres');
+  // Meanwhile, a service without data has the database's name, like the proxy of the Patroni example.
+  for (const more of [`, db: ${sleeper('busybox')}`, '']) {
+    shop.write({ 'compose.yaml': `services: {web: ${sleeper('postgres:17')}${more}}` });
+    await shop.ok('deploy');
+  }
   await ok('database add shop postgres --service web');
   expect(await state()).toBe('18|51');
   await ok('backup restore -p shop');
