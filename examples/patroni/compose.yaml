@@ -71,7 +71,12 @@ volumes:
   etcd:
     name: ${COMPOSE_PROJECT_NAME}_etcd-{{.Task.Slot}}
     # A restore empties each volume that has a dump. This one loads nothing, so etcd forgets the former database.
-    x-backup: {dump: etcdctl member list, load: cat >/dev/null, replicated: true}
+    x-backup:
+      dump: |
+        etcdctl snapshot save /tmp/etcd.db >/tmp/etcd.log 2>&1 || { cat /tmp/etcd.log >&2; exit 1; }
+        cat /tmp/etcd.db
+      load: cat >/dev/null
+      replicated: true
 
 configs:
   first-start.sql: {file: ./first-start.sql}
