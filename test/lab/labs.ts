@@ -90,12 +90,12 @@ export const labs: Readonly<Record<string, LabRow>> = {
   },
   database: {
     help:
-      'Take an added PostgreSQL through backups, a reboot, and an upgrade with power cuts: ' +
-      '[ONLY=rescue,reboot,upgrade] [CUTS=pattern] [FROM=commit] [KEEP=1]',
+      'Take an added PostgreSQL through backups, a reboot, an upgrade with power cuts, and to Patroni: ' +
+      '[ONLY=rescue,reboot,upgrade,patroni] [CUTS=pattern] [FROM=commit] [KEEP=1]',
     script: 'database/main.ts',
     args: flags('only', 'cuts', 'from'),
     needs: [haproxy, 'git=git'],
-    images: ['postgres-18'],
+    images: ['postgres-18', 'patroni'],
     short: ['CUTS=Loading'],
   },
   import: {

@@ -12,6 +12,7 @@ import { openLab } from '../lab.ts';
 import { flotilla } from '../machine.ts';
 import { stepMsMax } from '../patroni/site.ts';
 import { nextCopy } from '../standby-lab.ts';
+import { moveToPatroni } from './patroni.ts';
 import { home, Shop } from './shop.ts';
 import { upgrade } from './upgrade.ts';
 
@@ -23,7 +24,7 @@ const { values: given, positionals } = parseArgs({
   allowPositionals: true,
   options: { only: text, cuts: text, from: text },
 });
-const names = ['rescue', 'reboot', 'upgrade'];
+const names = ['rescue', 'reboot', 'upgrade', 'patroni'];
 const chosen = given.only === '' ? names : given.only.split(',');
 const unknown = chosen.find((name) => !names.includes(name));
 if (unknown !== undefined) throw new Error(`there is no step ${unknown}: ${names.join(', ')}`);
@@ -108,6 +109,7 @@ try {
   await grow(shop);
   if (chosen.includes('reboot')) await reboot(shop);
   if (chosen.includes('upgrade')) await upgrade(shop, new RegExp(given.cuts));
+  if (chosen.includes('patroni')) await moveToPatroni(shop);
   print(`passed after ${Math.round(process.uptime())} s`);
 } catch (error) {
   print(`FAILED ${error instanceof Error ? error.stack : String(error)}`);

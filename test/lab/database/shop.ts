@@ -70,8 +70,12 @@ export class Shop {
   /** Runs a line of a shell in the checkout, and returns its output. Errors: if it fails. */
   async type(line: string): Promise<string> {
     const start = () => this.site.desk.start(['sh', '-ec', line], { cwd: this.#checkout });
-    const { code, stdout, stderr } = await runProcess(start, { timeoutMs: stepMsMax });
-    if (process.env['VERBOSE'] === '1') print(`$ ${line}\n${stdout.slice(-2_000)}${stderr}`);
+    // The rehearsal of a backup starts a second Patroni, which can take ten minutes on a busy host.
+    const { code, stdout, stderr } = await runProcess(start, { timeoutMs: 2 * stepMsMax });
+    if (process.env['VERBOSE'] === '1')
+      print(
+        `$ ${line}  # ended after ${Math.round(process.uptime())} s\n${stdout.slice(-2_000)}${stderr}`,
+      );
     assert.equal(code, 0, `${line}\n${stdout}\n${stderr}`);
     return stdout;
   }

@@ -50,7 +50,7 @@ export async function upgrade(shop: Shop, cuts: RegExp): Promise<void> {
   // The override file, the backups and the standby copy follow the new server.
   await shop.type('flotilla deploy');
   assert.equal(await shop.majorVersion(), '18');
-  await site.run('compose -p shop backup');
+  await site.run('backup run shop');
   await nextCopy(site.desk, 'shop_db-data');
   await shop.requireAllOrders('a deployment after the upgrade');
   await shop.untilNoProblem();

@@ -46,7 +46,7 @@ createServer(({ method, url }, response) => {
 `;
 
 /** The files of the example. The lab's registry has an image with the packages that its Dockerfile installs. */
-function exampleFiles(): Record<string, string> {
+export function exampleFiles(): Record<string, string> {
   const dir = join(examples, 'patroni');
   const files = readdirSync(dir).map((name) => {
     const text = readFileSync(join(dir, name), 'utf8');
