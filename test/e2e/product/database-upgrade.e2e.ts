@@ -65,12 +65,10 @@ test('a rejected login is a problem, but blocks neither connections, a backup no
 });
 
 test('another major version on the same files is refused, and so is an upgrade backwards', async () => {
-  expect(await editOverride('shop', (text) => text.replace('postgres:17', 'postgres:18'))).toMatchObject(
-    {
-      code: 1,
-      stderr: expect.stringContaining('database upgrade -p shop --to 18'),
-    },
-  );
+  const refused = await editOverride('shop', (text) => text.replace('postgres:17', 'postgres:18'));
+  expect([refused.code, refused.stderr.match(/database upgrade -p shop --to 18/g).length]).toEqual([
+    1, 1,
+  ]);
   expect((await run('database upgrade shop --to 15-bookworm')).stderr).toContain(
     'may not read the data',
   );
