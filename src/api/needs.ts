@@ -111,8 +111,10 @@ export const pullDatabaseImageOnNode = operation({
 export const readPostgresVersionsOnNode = operation({
   ...betweenNodes,
   path: '/v1/node/databases/postgres-versions',
-  summary: 'Read the files PG_VERSION in a path or a volume of the node, by their directory below it',
-  body: message(object({ source: text })),
+  summary:
+    'Read the files PG_VERSION in a path or a volume of the node, by their directory below it. ' +
+    'With `incomingId`, read the files that the node has received for that volume',
+  body: message(object({ source: text, incomingId: optional(text) })),
   response: message(mapOf(text)),
 });
 

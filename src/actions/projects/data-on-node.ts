@@ -29,8 +29,10 @@ export const dataOnNodeActions: readonly Action[] = [
       join(source, name),
     );
   }),
-  action(readPostgresVersionsOnNode, async ({ engine }, { body: { source } }) => {
-    const path = await hostPathOf(engine, source);
+  action(readPostgresVersionsOnNode, async ({ engine }, { body: { source, incomingId: id } }) => {
+    const path = await (id === undefined
+      ? hostPathOf(engine, source)
+      : (await engine.volumes.transfers()).received({ name: source, id }));
     if (path === null) return {};
     const versions = findDatabases(path, databaseRule, searchedEntriesMax).databases.flatMap((dir) => {
       const found = readPlainFile(join(path, dir, 'PG_VERSION'), { maxBytes: 8 });

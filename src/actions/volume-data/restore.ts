@@ -15,6 +15,7 @@ import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
 import { checkVolume, groupOf } from './backup.ts';
 import { checkLogins } from './check-logins.ts';
+import { checkVersion } from './check-version.ts';
 import {
   type Command,
   holding,
@@ -161,6 +162,7 @@ async function replace(
     report({ ...event, status: 'working', text: 'Restoring', details: `on ${node.hostname}` });
     if (isDump) await beginChange();
     const { text, backupMs, hostnames = [] } = await source.fetch(command, node, hold.id);
+    if (!isDump) await checkVersion(command, hold, { name, nodeId: group.nodeId });
     const stopped = isDump ? [] : await stopFor(command, hold, event.id);
     if (!isDump) {
       await beginChange();

@@ -1,0 +1,49 @@
+import { readPostgresVersionsOnNode } from '../../api/needs.ts';
+import { AppError } from '../../base/app-error.ts';
+import type { Hold } from '../../manager/holds.ts';
+import { addedDatabaseOf } from '../../model/data/added-database.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
+import type { Command } from '../data-steps/command.ts';
+
+const answerMsMax = 15_000;
+
+/**
+ * Refuses to give a working PostgreSQL the files of another major version, on which it would not start again.
+ * Call it when the node has received the files for the volume `name`. Errors: CLUSTER_DATABASE_VERSION.
+ */
+export async function checkVersion(
+  { context, signal, nodeOf }: Command,
+  hold: Hold,
+  { name, nodeId }: { readonly name: string; readonly nodeId: string },
+): Promise<void> {
+  const working = hold
+    .tasks()
+    .find(({ status }) => status.state === 'running' && ['none', 'healthy'].includes(status.health));
+  const service = context.queries.get('service', working?.serviceId ?? '');
+  if (service === null) return;
+  const versionsIn = async (incomingId?: string): Promise<string[]> => {
+    const results = await askNodes(context, {
+      nodes: [nodeOf(nodeId)],
+      msMax: answerMsMax,
+      signal,
+      ask: (node, late) =>
+        node.call(readPostgresVersionsOnNode, { body: { source: name, incomingId } }, late),
+    });
+    return [...answersOf(results).values()].flatMap((one) => Object.values(one));
+  };
+  const present = await versionsIn();
+  const next = present.length === 0 ? [] : await versionsIn(hold.id);
+  if (next.length === 0 || next.some((one) => present.includes(one))) return;
+  const app = `-p ${service.projectName}`;
+  const way =
+    addedDatabaseOf(service.name, service.spec) != null && Number(next[0]) > Number(present[0])
+      ? `run \`flotilla database upgrade ${app} --to ${next[0]}\``
+      : `restore a backup of that version from \`flotilla backup snapshots ${app}\``;
+  throw new AppError({
+    code: 'CLUSTER_DATABASE_VERSION',
+    message: `${service.name} runs PostgreSQL ${present[0]}, which can't read these files of version ${next[0]}`,
+    hint:
+      `first ${way}, and then repeat this command; ` +
+      `to change its image yourself afterwards, stop it first: flotilla app stop ${app} ${service.name}`,
+  });
+}
