@@ -10,6 +10,7 @@ import type { Service } from '../../model/project.ts';
 import { type OverrideChange, overrideRecords } from '../../model/revisions/override.ts';
 import { hasOverride } from '../../model/revisions/settings.ts';
 import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
+import { standbyKey } from '../../model/standby/policy.ts';
 import type { Caller } from '../caller.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
@@ -47,7 +48,9 @@ export async function fitToSettings(
   if (found === null) return { backup };
   const next = found.reloaded === undefined ? backup : withPasswords(backup, found.reloaded, passwords);
   const deployment =
-    present === undefined ? next.deployment : withDomains(next.deployment, present, found.hosts);
+    present === undefined
+      ? next.deployment
+      : withStandbys(withDomains(next.deployment, present, found.hosts), present);
   // Only an admin may store an override file.
   const isChanged = found.override !== override && !isLimited(caller.user);
   return {
@@ -174,6 +177,17 @@ function withDomains(saved: Deployment, present: Deployment, hosts: readonly str
     secretData: { ...used(present.secretData, secretKeysOf), ...secretData },
     configData: { ...used(present.configData, configKeysOf), ...configData },
   };
+}
+
+/** Keeps the standby copies that volumes have got since the backup. */
+function withStandbys(saved: Deployment, present: Deployment): Deployment {
+  const { project } = saved;
+  if (project.volumes === undefined) return saved;
+  const volumes = Object.entries(project.volumes).map(([key, one]) => {
+    const policy = present.project.volumes?.[key]?.[standbyKey];
+    return [key, policy === undefined ? one : { ...one, [standbyKey]: policy }] as const;
+  });
+  return { ...saved, project: { ...project, volumes: Object.fromEntries(volumes) } };
 }
 
 /** Changes the services of a deployment. A changed one loses the hash of its former definition. */

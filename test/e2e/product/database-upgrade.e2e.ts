@@ -98,6 +98,10 @@ test('an upgrade keeps the rows and the former files, and later changes keep the
   expect(await ok('ps -q --filter name=shop-idle')).toBe('');
   const [kept] = /shop_db-data\.\S+/.exec(await ok('volume kept'));
   expect(await ok(`run --rm -v ${kept}:/kept busybox cat /kept/PG_VERSION`)).toBe('17\n');
+  expect(await run(`volume put-back ${kept}`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("db runs PostgreSQL 18, which can't read these files of version 17"),
+  });
   await sql('insert into orders values (0)');
   const container = await ok('ps -q --filter name=shop-db');
   shop.write({ 'compose.yaml': `services: {web: ${sleeper('postgres:17')}}` });
@@ -112,9 +116,17 @@ test('an upgrade keeps the rows and the former files, and later changes keep the
   }
   await ok('database add shop postgres --service web');
   expect(await state()).toBe('18|51');
-  await ok('backup restore -p shop');
+  await ok('volume standby -p shop');
+  const restored = await ok('backup restore -p shop');
+  expect(await ok('compose -p shop config')).toContain('x-standby');
+  expect(restored).not.toContain('no longer has x-standby');
   await shop.ok('deploy');
   expect(await state()).toBe('17|50');
+  // The restore was a mistake, and the hints lead back.
+  const [, putBack] = /flotilla (volume put-back shop_db-data[^;]+)/.exec(restored);
+  await ok(/flotilla (database upgrade [^`]+)/.exec((await run(putBack)).stderr)[1]);
+  await ok(putBack);
+  expect(await state()).toBe('18|51');
 });
 
 const mariadb = (text: string) =>
@@ -143,7 +155,9 @@ test('a first start that was cut short is not healthy, and can begin again', asy
   await ok('database reset -p blog');
   await mariadb('create table posts as select 7 i');
   expect((await run('database reset -p blog')).code).not.toBe(0);
-  await editOverride('blog', (text) => text.replace(/ +command:.*\n/, ''));
+  await editOverride('blog', (text) =>
+    text.replace(/ +command:.*\n/, '').replace('period: 20s', 'period: 5m'),
+  );
 });
 
 test('MariaDB upgrades in place, but only after a backup', async () => {
