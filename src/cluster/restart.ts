@@ -51,13 +51,16 @@ export function restartPolicyOf(spec: Pick<Service, 'restart' | 'deploy'>): Rest
 function declaredPolicyOf(spec: Pick<Service, 'restart' | 'deploy'>): RestartPolicy {
   const policy = spec.deploy?.restart_policy;
   if (policy !== undefined) {
+    const { condition = 'any' } = policy;
+    // `any` doesn't say whether a reboot undoes a stop, so `restart` may say that.
+    const keepsStop = condition === 'any' && spec.restart === 'unless-stopped';
     return {
-      condition: conditionOf(policy.condition ?? 'any'),
+      condition: keepsStop ? 'unless-stopped' : conditionOf(condition),
       attemptsMax:
         policy.max_attempts === undefined || policy.max_attempts === 0 ? null : policy.max_attempts,
       delayMs: durationMs(policy.delay),
       windowMs: durationMs(policy.window),
-      endsUnhealthy: conditionOf(policy.condition ?? 'any') !== 'no',
+      endsUnhealthy: conditionOf(condition) !== 'no',
     };
   }
   const [name = 'no', count] = (spec.restart ?? (isJob(spec) ? 'on-failure' : 'no')).split(':');

@@ -127,3 +127,15 @@ test('after a reboot, containers that were running restart by their policy; alwa
   expect(comesBackAfterReboot({ ...always, condition: 'on-failure' }, false)).toBe(false);
   expect(comesBackAfterReboot({ ...always, condition: 'no' }, true)).toBe(false);
 });
+
+test.for([
+  ['unless-stopped', false],
+  [undefined, true],
+])('beside `condition: any` and `restart: %s`, a reboot undoes a stop: %s', ([restart, isUndone]) => {
+  const policy = restartPolicyOf({ restart, deploy: { restart_policy: { condition: 'any' } } });
+  expect([false, true].map((wasAlive) => comesBackAfterReboot(policy, wasAlive))).toEqual([
+    isUndone,
+    true,
+  ]);
+  expect(policy.endsUnhealthy).toBe(true);
+});

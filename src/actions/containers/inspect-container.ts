@@ -1,4 +1,5 @@
 import type { ContainerSummary } from '../../api/containers.ts';
+import { restartPolicyOf } from '../../cluster/restart.ts';
 import type { InspectedContainer } from '../../api/inspected-container.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -84,7 +85,7 @@ export async function inspect(
       PortBindings:
         definition === undefined ? bindingsOf(publishedPortsOf(task)) : requestedPorts(definition),
       PublishAllPorts: false,
-      RestartPolicy: restartPolicyOf(definition),
+      RestartPolicy: dockerPolicyOf(definition),
       AutoRemove: service?.run?.isAutoRemoved ?? false,
       Runtime: definition?.runtime ?? engine.info().runtime,
       ...hostConfigOf(spec, definition),
@@ -233,20 +234,11 @@ function testOf(
   }
 }
 
-/** `deploy.restart_policy` takes precedence over `restart`, as in Compose. */
-function restartPolicyOf(
-  service: Pick<Service, 'restart' | 'deploy'> | undefined,
+function dockerPolicyOf(
+  service: Pick<Service, 'restart' | 'deploy'> = {},
 ): InspectedContainer['HostConfig']['RestartPolicy'] {
-  const policy = service?.deploy?.restart_policy;
-  if (policy !== undefined) {
-    const names: Readonly<Record<string, string>> = { none: 'no', 'on-failure': 'on-failure' };
-    return {
-      Name: names[policy.condition ?? 'any'] ?? 'always',
-      MaximumRetryCount: Number(policy.max_attempts ?? 0),
-    };
-  }
-  const [name = '', count = '0'] = (service?.restart ?? 'no').split(':');
-  return { Name: name === '' ? 'no' : name, MaximumRetryCount: Number(count) };
+  const { condition, attemptsMax } = restartPolicyOf(service);
+  return { Name: condition, MaximumRetryCount: attemptsMax ?? 0 };
 }
 
 type Port = ReturnType<typeof publishedPortsOf>[number];
