@@ -104,9 +104,12 @@ async function chosen(
   if (fits(snapshot)) return snapshot;
   const content =
     command === undefined ? 'a dump, which needs --load' : 'files, which --load is not for';
+  const application = factOf(snapshot, 'application');
   throw backupFailure(
     `snapshot ${snapshot.id.slice(0, 8)} has ${content}`,
-    `to choose another one with --snapshot: ${list}`,
+    application === undefined || command !== undefined
+      ? `to choose another one with --snapshot: ${list}`
+      : `--load overwrites the present data, but this keeps a copy: flotilla backup restore -p ${application}`,
   );
 }
 
