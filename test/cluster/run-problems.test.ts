@@ -143,6 +143,9 @@ test('a restore is a problem while it waits for a node', () => {
       fix: expect.stringMatching(/^start node2; .*backup restore -p shop/),
     },
   ]);
+  world.decide(() => [putRecord(restoreRecords, 'shop', { ...record, purpose: 'upgrade' })]);
+  const [{ cause, fix }] = unfinished();
+  expect(`${cause}; ${fix}`).toMatch(/^the database upgrade of shop(?!.*backup restore)/);
   world.comeBack('node2');
   expect(unfinished()).toEqual([]);
 });

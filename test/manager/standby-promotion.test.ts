@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { awaitedNodeOf } from '../../src/cluster/decide/locations/restoring.ts';
 import { Draft, patch } from '../../src/cluster/decide/draft.ts';
 import { groupsNamed } from '../../src/cluster/decide/locations/groups.ts';
 import { planMove } from '../../src/cluster/decide/locations/move.ts';
@@ -6,7 +7,7 @@ import { decideRemoveNode, removalHint } from '../../src/cluster/decide/nodes.ts
 import { decideHello } from '../../src/cluster/decide/report.ts';
 import { lostNodes } from '../../src/cluster/problems/nodes.ts';
 import { failingServices } from '../../src/cluster/problems/services.ts';
-import { putRecord, removeRecord } from '../../src/cluster/state/records.ts';
+import { putRecord, recordOf, removeRecord } from '../../src/cluster/state/records.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { fixOf } from '../../src/model/problems/fix.ts';
@@ -145,9 +146,12 @@ describe('with backups of the application', () => {
     expect(() => planMove(store.view(), group, null)).toThrow('shop is being restored');
     await expect(promote('shop_data')).rejects.toThrow('shop is being restored');
     await cut('node2');
+    const { staged } = recordOf(store.view(), restoreRecords, 'shop').value;
+    expect(awaitedNodeOf(store.view(), staged)).toMatchObject({ hostname: 'node2' });
     await promote('shop_data');
     await pass(2);
     expect(tasks()).toMatchObject([{ nodeId: 'node1' }]);
+    expect(awaitedNodeOf(store.view(), staged)).toBeUndefined();
   });
 
   test('an old copy follows from the lost node that is to get it, and has time after its return', async () => {

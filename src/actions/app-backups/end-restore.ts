@@ -1,4 +1,5 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
+import { isGivenUp } from '../../cluster/decide/locations/restoring.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import type { ControlResponse } from '../../manager/control.ts';
 import type { Hold } from '../../manager/holds.ts';
@@ -94,9 +95,8 @@ async function undo(
   const { queries, control } = command.context;
   const all = { projectName: project, services: [], stopGraceMs: null };
   const isDeployed = queries.services(project).some((one) => one.desired !== 'removed');
-  // The data of a node that was removed is given up.
   const swaps = staged.flatMap(({ inode, ...one }) =>
-    inode === undefined || queries.get('node', one.nodeId) === null ? [] : [{ ...one, inode }],
+    inode === undefined || isGivenUp(queries.view(), one) ? [] : [{ ...one, inode }],
   );
   if (isDeployed && swaps.length > 0) await control.stop(all);
   await swapAll(command, { project, suffix, isUndo: true }, swaps);
@@ -230,7 +230,7 @@ async function finish(
   { nodeId, place, inode }: Staged,
 ): Promise<void> {
   const { context, report } = command;
-  if (context.queries.get('node', nodeId) === null) return;
+  if (isGivenUp(context.queries.view(), { nodeId, place })) return;
   requireReady(command, nodeId, project);
   const node = context.node(nodeId);
   const { kept } = await ask(command, node, { kind: 'finish', place, suffix, inode });

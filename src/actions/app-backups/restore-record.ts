@@ -1,4 +1,5 @@
 import { randomHexId } from '../../base/ids.ts';
+import { awaitedNodeOf } from '../../cluster/decide/locations/restoring.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
@@ -42,7 +43,7 @@ export function noteRestoreFailure(
 }
 
 function waitsForNode({ queries }: ManagerContext, { staged }: RestoreRecord): boolean {
-  return staged.some((one) => queries.get('node', one.nodeId)?.status === 'down');
+  return awaitedNodeOf(queries.view(), staged) !== undefined;
 }
 
 /** Whether the leader is about to end an earlier restore, as it is right after the removal of a lost node. */

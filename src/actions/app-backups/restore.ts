@@ -117,6 +117,7 @@ export async function restoreFrom(
         formerRevisionId: null,
         former: {},
         ...(importId !== undefined && { isLeftStopped: true }),
+        ...(purpose !== 'restore' && { purpose }),
       } as const;
       await context.records.edit((table) => table.put(restoreRecords, project, record));
       const event = {

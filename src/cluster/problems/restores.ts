@@ -4,8 +4,9 @@ import { giveUpRestore } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
 import { isRecoveryDue, nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
+import { awaitedNodeOf } from '../decide/locations/restoring.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
-import { allOf, get, revisionsOfProject, type View } from '../state/view.ts';
+import { allOf, revisionsOfProject, type View } from '../state/view.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 
@@ -17,9 +18,7 @@ export function isRehearsal(view: View, projectName: string): boolean {
 /** A restore can only be undone or finished with all its nodes. Until then, its application has no backups. */
 export function* waitingRestores({ view }: Facts): Iterable<Finding> {
   for (const { key: name, value, updatedMs } of recordsOf(view, restoreRecords)) {
-    const node = value.staged
-      .map((one) => get(view, 'node', one.nodeId))
-      .find((one) => one?.status === 'down');
+    const node = awaitedNodeOf(view, value.staged);
     const finding = {
       kind: 'restore-unfinished',
       severity: 'critical',
@@ -28,17 +27,22 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
       projectName: name,
       sinceMs: updatedMs,
     } as const;
-    const restore = `flotilla backup restore -p ${name}`;
+    const work = value.purpose === undefined ? 'restore' : `database ${value.purpose}`;
+    // A standby copy may have all rows, and a backup would replace them.
+    const next =
+      value.purpose === undefined
+        ? `run \`flotilla backup restore -p ${name}\` again`
+        : `look at \`flotilla status ${name}\` again`;
     if (node !== undefined)
       yield {
         ...finding,
-        cause: `the restore of ${name} was interrupted, and waits for ${node.hostname}, which is down`,
-        fix: `start ${node.hostname}; if it is lost, remove it and run \`${restore}\` again`,
+        cause: `the ${work} of ${name} was interrupted, and waits for ${node.hostname}, which is down`,
+        fix: `start ${node.hostname}; if it is lost, remove it and ${next}`,
       };
     else if (value.failure !== undefined)
       yield {
         ...finding,
-        cause: `the restore of ${name} can't be ${value.phase === 'changing' ? 'undone' : 'finished'}`,
+        cause: `the ${work} of ${name} can't be ${value.phase === 'changing' ? 'undone' : 'finished'}`,
         detail: value.failure,
         fix: advice`remove the cause, and Flotilla tries again; to leave the data as it is: ${giveUpRestore(name)}`,
       };

@@ -66,6 +66,8 @@ const restoreRecord = object({
   created: listOf(object({ kind: oneOf('secret', 'config', 'network'), id: text })),
   /** The import that it is a part of starts the application. */
   isLeftStopped: optional(flag),
+  /** The command that it serves, unless that is a restore. */
+  purpose: optional(oneOf('upgrade', 'reset')),
   /** It upgrades a database, so stopped services stay stopped. `hasClosedSite`: its end opens the site again. */
   upgrade: optional(object({ hasClosedSite: flag })),
   /** Once it is done: the time of the backup, unless that was of another application. */

@@ -1,8 +1,10 @@
 import { hasProject, importRecords } from '../../../model/backups/docker-import.ts';
-import { lostDataRecords, restoreRecords } from '../../../model/backups/records.ts';
+import { lostDataRecords, restoreRecords, type Staged } from '../../../model/backups/records.ts';
 import type { DataGroup } from '../../../model/data/data-hold.ts';
+import type { NodeObject } from '../../../model/objects.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
 import { get, servicesOfProject, type View } from '../../state/view.ts';
+import { standbysOf } from '../standby/groups.ts';
 import { servicesOf, volumesOf } from './groups.ts';
 
 /** The node with the files of a project. A restore places lost volumes before it deploys from its own node. */
@@ -19,6 +21,25 @@ export function savedNodesOf(view: View, projectName: string, serviceName: strin
   const { phase, dataNodes = [] } = recordOf(view, restoreRecords, projectName)?.value ?? {};
   const own = dataNodes.filter((one) => phase === 'changing' && one.serviceName === serviceName);
   return new Map(own.map((one) => [one.slot, one.nodeId]));
+}
+
+/** Whether a restore ends without this data: its node was removed, or is down and its standby copy has taken over. */
+export function isGivenUp(view: View, { nodeId, place }: Staged): boolean {
+  const node = get(view, 'node', nodeId);
+  if (node?.status !== 'down') return node === undefined;
+  return standbysOf(view).some(
+    ({ group, record }) =>
+      record.formerNodeId === nodeId &&
+      group.nodeId !== nodeId &&
+      volumesOf(view, group).some((one) => one.name === place.name),
+  );
+}
+
+/** The node that is down, and without which a restore can neither be undone nor finished. */
+export function awaitedNodeOf(view: View, staged: readonly Staged[]): NodeObject | undefined {
+  return staged
+    .map((one) => (isGivenUp(view, one) ? undefined : get(view, 'node', one.nodeId)))
+    .find((one) => one?.status === 'down');
 }
 
 /** While an application is imported: the node with Docker, which has all its data. */
