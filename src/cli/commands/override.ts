@@ -160,8 +160,8 @@ export async function editOverride(
       },
     });
   } catch (error) {
-    const hasReasons = diagnostics.some((one) => one.severity === 'error');
-    throw hasReasons && isAppError(error) ? withoutReasons(error) : error;
+    const areListed = diagnostics.some((one) => one.severity === 'error');
+    throw areListed && isAppError(error) && error.reasons.length > 0 ? withoutReasons(error) : error;
   } finally {
     if (diagnostics.length > 0)
       await context.err.write(await printed(context, { diagnostics, sources: {} }));
