@@ -1,5 +1,6 @@
 import { readPostgresVersionsOnNode } from '../../api/needs.ts';
 import { AppError } from '../../base/app-error.ts';
+import { officialTagOf } from '../../cluster/decide/harms/other-versions.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { addedDatabaseOf } from '../../model/data/added-database.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
@@ -8,7 +9,7 @@ import type { Command } from '../data-steps/command.ts';
 const answerMsMax = 15_000;
 
 /**
- * Refuses to give a working PostgreSQL the files of another major version, on which it would not start again.
+ * Refuses to give the official PostgreSQL, while it works, the files of another major version.
  * Call it when the node has received the files for the volume `name`. Errors: CLUSTER_DATABASE_VERSION.
  */
 export async function checkVersion(
@@ -16,11 +17,12 @@ export async function checkVersion(
   hold: Hold,
   { name, nodeId }: { readonly name: string; readonly nodeId: string },
 ): Promise<void> {
-  const working = hold
+  const service = hold
     .tasks()
-    .find(({ status }) => status.state === 'running' && ['none', 'healthy'].includes(status.health));
-  const service = context.queries.get('service', working?.serviceId ?? '');
-  if (service === null) return;
+    .filter(({ status }) => status.state === 'running' && ['none', 'healthy'].includes(status.health))
+    .flatMap((one) => context.queries.get('service', one.serviceId) ?? [])
+    .find(({ spec }) => officialTagOf(spec) !== null);
+  if (service === undefined) return;
   const versionsIn = async (incomingId?: string): Promise<string[]> => {
     const results = await askNodes(context, {
       nodes: [nodeOf(nodeId)],

@@ -64,11 +64,15 @@ export function newServersOf(view: View, deployment: PreparedDeployment): NewSer
 }
 
 /** Reads the version from the official image's tag. In a cluster, only the nodes that run an image pull it. */
-function majorOfTag(view: View, { image = '', build }: Service): string | undefined {
+function majorOfTag(view: View, spec: Service): string | undefined {
+  return allOf(view, 'node').length > 1 ? /^\d\d/.exec(officialTagOf(spec) ?? '')?.[0] : undefined;
+}
+
+/** The tag of a service that runs the official PostgreSQL with its own entrypoint; null for any other service. */
+export function officialTagOf({ image = '', build, entrypoint }: Service): string | null {
   const parsed = parseImageName(image);
-  if (!parsed.ok || !parsed.value.path.endsWith('library/postgres') || build !== undefined)
-    return undefined;
-  return allOf(view, 'node').length > 1 ? /^\d\d/.exec(parsed.value.tag ?? '')?.[0] : undefined;
+  const isOfficial = parsed.ok && parsed.value.path.endsWith('library/postgres');
+  return isOfficial && build === undefined && entrypoint == null ? (parsed.value.tag ?? 'latest') : null;
 }
 
 /** Lists the versions of the files that a server would find. With its own PGDATA, it only looks there. */
