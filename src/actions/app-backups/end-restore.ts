@@ -30,9 +30,10 @@ export type Swap = Staged & {
  */
 export async function endRestore(given: Command, project: string): Promise<ControlResponse | null> {
   const command = { ...given, signal: never };
-  const { records, control, resources } = command.context;
-  const record = await records.edit((table) => table.get(restoreRecords, project));
-  if (record === null) return null;
+  const { records, control, resources, queries } = command.context;
+  const stored = await records.edit((table) => table.get(restoreRecords, project));
+  if (stored === null) return null;
+  const record = { ...stored, staged: stored.staged.filter((one) => !isGivenUp(queries.view(), one)) };
   const note = (fields: Partial<RestoreRecord>): Promise<void> =>
     records.edit((table) => changeRecord(table, { project, suffix: record.suffix }, () => fields));
   let started: ControlResponse | null = null;
@@ -95,9 +96,7 @@ async function undo(
   const { queries, control } = command.context;
   const all = { projectName: project, services: [], stopGraceMs: null };
   const isDeployed = queries.services(project).some((one) => one.desired !== 'removed');
-  const swaps = staged.flatMap(({ inode, ...one }) =>
-    inode === undefined || isGivenUp(queries.view(), one) ? [] : [{ ...one, inode }],
-  );
+  const swaps = staged.flatMap(({ inode, ...one }) => (inode === undefined ? [] : [{ ...one, inode }]));
   if (isDeployed && swaps.length > 0) await control.stop(all);
   await swapAll(command, { project, suffix, isUndo: true }, swaps);
   // Meanwhile, the user may have scaled services to 0, or given up the restore.
@@ -230,7 +229,6 @@ async function finish(
   { nodeId, place, inode }: Staged,
 ): Promise<void> {
   const { context, report } = command;
-  if (isGivenUp(context.queries.view(), { nodeId, place })) return;
   requireReady(command, nodeId, project);
   const node = context.node(nodeId);
   const { kept } = await ask(command, node, { kind: 'finish', place, suffix, inode });

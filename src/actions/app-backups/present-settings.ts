@@ -6,7 +6,7 @@ import { recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { configKeysOf, hostsOf, routesOf, secretKeysOf } from '../../model/ingress/routes.ts';
-import type { Service } from '../../model/project.ts';
+import type { Extensions, Service } from '../../model/project.ts';
 import { type OverrideChange, overrideRecords } from '../../model/revisions/override.ts';
 import { hasOverride } from '../../model/revisions/settings.ts';
 import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
@@ -179,15 +179,17 @@ function withDomains(saved: Deployment, present: Deployment, hosts: readonly str
   };
 }
 
-/** Keeps the standby copies that volumes have got since the backup. */
-function withStandbys(saved: Deployment, present: Deployment): Deployment {
-  const { project } = saved;
-  if (project.volumes === undefined) return saved;
-  const volumes = Object.entries(project.volumes).map(([key, one]) => {
-    const policy = present.project.volumes?.[key]?.[standbyKey];
-    return [key, policy === undefined ? one : { ...one, [standbyKey]: policy }] as const;
-  });
-  return { ...saved, project: { ...project, volumes: Object.fromEntries(volumes) } };
+/** Keeps the standby copies that volumes, and the paths of services, have got since the backup. */
+function withStandbys(saved: Deployment, { project: present }: Deployment): Deployment {
+  const withPolicy = <Holder extends Extensions>(one: Holder, now: Holder | undefined): Holder =>
+    now?.[standbyKey] === undefined ? one : { ...one, [standbyKey]: now[standbyKey] };
+  const next = withServices(saved, (spec, name) => withPolicy(spec, present.services[name]));
+  const { project } = next;
+  if (project.volumes === undefined) return next;
+  const volumes = Object.entries(project.volumes).map(
+    ([key, one]) => [key, withPolicy(one, present.volumes?.[key])] as const,
+  );
+  return { ...next, project: { ...project, volumes: Object.fromEntries(volumes) } };
 }
 
 /** Changes the services of a deployment. A changed one loses the hash of its former definition. */

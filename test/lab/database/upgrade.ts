@@ -32,6 +32,7 @@ export async function upgrade(shop: Shop, cuts: RegExp): Promise<void> {
   const edit = 'flotilla override show | sed s/postgres:17/postgres:18/ >../override.yaml';
   const refusal = await shop.type(`${edit}; ! flotilla override set ../override.yaml 2>&1`);
   assert.match(refusal, /CLUSTER_DATABASE_VERSION/);
+  if (cuts.test('Loading takeover')) await takeOver(shop);
   for (const step of steps)
     for (const role of roles.filter((one) => cuts.test(`${step} ${one}`))) {
       if ((await shop.majorVersion()) === '18') break;
@@ -56,14 +57,34 @@ export async function upgrade(shop: Shop, cuts: RegExp): Promise<void> {
   await shop.untilNoProblem();
 }
 
+/** The database's machine stays off until its standby copy serves the former version. */
+async function takeOver(shop: Shop): Promise<void> {
+  const { site } = shop;
+  // A copy lacks the writes that follow it, so the site is closed before the last one.
+  await shop.type('flotilla domain maintenance on');
+  await Promise.all(['shop_db-data', 'shop_web-app-uploads'].map((one) => nextCopy(site.desk, one)));
+  await cutAt(shop, 'Loading', await site.machineOf('db-1'), async () => {
+    const version = () => shop.majorVersion().catch(String);
+    await eventually(version, (text) => text === '17', stepMsMax);
+  });
+  await shop.type('flotilla domain maintenance off');
+  await shop.requireAllOrders('a takeover during the upgrade');
+}
+
 /** Starts the upgrade on another machine, cuts the power when the step begins, and boots the machine again. */
-async function cutAt({ lab, site }: Shop, step: string, machine: Machine): Promise<void> {
+async function cutAt(
+  { lab, site }: Shop,
+  step: string,
+  machine: Machine,
+  whileOff = async (): Promise<void> => undefined,
+): Promise<void> {
   site.lost = machine;
   const child = site.desk.start(['flotilla', ...command.split(' ')]);
   const running = runProcess(() => child, { timeoutMs: stepMsMax });
   await untilPrinted(child.stderr, new RegExp(step));
   await cutPower(lab, machine);
   await site.untilStatus(machine, 'Down');
+  await whileOff();
   lab.heal();
   await boot(machine);
   await site.untilStatus(machine, 'Ready');

@@ -1,10 +1,9 @@
 import { hasProject, importRecords } from '../../../model/backups/docker-import.ts';
 import { lostDataRecords, restoreRecords, type Staged } from '../../../model/backups/records.ts';
-import type { DataGroup } from '../../../model/data/data-hold.ts';
+import { copyLabels, type DataGroup } from '../../../model/data/data-hold.ts';
 import type { NodeObject } from '../../../model/objects.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
-import { standbysOf } from '../standby/groups.ts';
+import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { servicesOf, volumesOf } from './groups.ts';
 
 /** The node with the files of a project. A restore places lost volumes before it deploys from its own node. */
@@ -27,11 +26,14 @@ export function savedNodesOf(view: View, projectName: string, serviceName: strin
 export function isGivenUp(view: View, { nodeId, place }: Staged): boolean {
   const node = get(view, 'node', nodeId);
   if (node?.status !== 'down') return node === undefined;
-  return standbysOf(view).some(
-    ({ group, record }) =>
-      record.formerNodeId === nodeId &&
-      group.nodeId !== nodeId &&
-      volumesOf(view, group).some((one) => one.name === place.name),
+  const volumes = allOf(view, 'volume');
+  const presentNodeId = volumes.find((one) => one.name === place.name)?.nodeId ?? nodeId;
+  // A promotion leaves a kept volume on the former node.
+  return volumes.some(
+    ({ nodeId: keptOn, labels }) =>
+      keptOn === nodeId &&
+      labels[copyLabels.of] === place.name &&
+      labels[copyLabels.movedTo] === presentNodeId,
   );
 }
 
