@@ -24,7 +24,7 @@ export type CliContext = {
    */
   readonly onInterrupt: (listener: () => void) => () => void;
   readonly stdin: NodeJS.ReadStream;
-  /** If this is absent, the command counts as typed. */
+  /** Whether a script has started the command. If this is absent, the command counts as typed. */
   readonly isStartedByScript?: () => boolean;
   /** It was called through a link named `docker` or `docker-compose`. */
   readonly isCalledDocker?: boolean;

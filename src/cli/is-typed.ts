@@ -5,7 +5,7 @@ export function isTyped({ env, stdin, isStartedByScript }: CliContext): boolean 
   return stdin.isTTY && !env['CI'] && isStartedByScript?.() !== true;
 }
 
-/** An interactive shell gives each command a process group of its own. A script keeps its commands in its group. */
+/** Whether this process has no process group of its own. An interactive shell gives it one, but a script doesn't. */
 export function isInGroupOfParent(): boolean {
   try {
     return !process.kill(-process.pid, 0);

@@ -67,7 +67,7 @@ function commandFor(verb: string, project: string): string {
     : `flotilla ${name} -p ${project}`;
 }
 
-/** `port-forward` doesn't follow the link, so it finds no service of a linked checkout. */
+/** Suggests `app port-forward` in a linked checkout, because `port-forward` doesn't follow the link. */
 function withForwardHint(error: unknown, context: CliContext, words: readonly string[]): unknown {
   if (!isAppError(error)) return error;
   const lacksPort = error.code === 'CLI_USAGE' && words.length === 1;

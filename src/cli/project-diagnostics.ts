@@ -30,7 +30,7 @@ export async function refuse(context: DiagnosticsContext, error: unknown): Promi
   throw withoutReasons(error);
 }
 
-/** What ends a command that has printed the reasons of this error itself. */
+/** Returns the error to throw once the command has printed the reasons itself. */
 export function withoutReasons({ code, message, reasons }: AppError): AppError | ExitWith {
   if (code === 'CLI_INVALID_PROJECT') return new AppError({ code, message });
   if (code !== 'CLUSTER_DEPLOYMENT_REFUSED') return new ExitWith(1);

@@ -7,7 +7,7 @@ import type { Containers } from '../engine/engine.ts';
 type Parts = {
   readonly agent: Pick<Agent, 'objects' | 'beginShutdown' | 'whenQuiet' | 'releaseContainers'>;
   readonly stops: ContainerStops;
-  /** See `areCopiedSince`. */
+  /** Whether the standby copies of these applications are all from after that time. */
   readonly areCopiedSince: (projects: readonly string[], sinceMs: number) => boolean;
   /** Tells the leader. */
   readonly announce: (notice: ShutdownNotice) => Promise<ShutdownProgress>;
@@ -116,7 +116,7 @@ export class ContainerStops {
     this.#clock = clock;
   }
 
-  /** Returns whether the awaited containers, by default all, have ended within a minute of the first call. */
+  /** Returns whether the awaited containers, by default all, have ended within `stopsMsMax` of the first call. */
   async stopAll(awaitedIds?: readonly string[]): Promise<boolean> {
     this.#deadline ??= this.#clock.sleep(stopsMsMax).then(() => false);
     for (const { id } of this.#containers.list())

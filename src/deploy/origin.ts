@@ -15,7 +15,7 @@ export type Origin = {
   readonly toSend: (path: string) => string;
 };
 
-/** The entry points state these. For `flotilla compose`, the connection tells the origin. */
+/** The origins that an entry point names itself. For `flotilla compose`, the origin follows from the connection. */
 export type StatedOrigin = 'upload' | 'push' | 'editor' | 'revision';
 
 const toAdd = (): string => 'add it to the project, or remove the mount';
@@ -76,7 +76,7 @@ const origins: Readonly<Record<StatedOrigin | 'shell' | 'deployer' | 'remote', O
   },
 };
 
-/** `hasPaths`: the project mounts paths. Otherwise, the caller's role makes no difference, and is not asked for. */
+/** Finds the origin of a project. The caller's role is only asked for if the project mounts paths (`hasPaths`). */
 export async function originOf(
   { stated, hasPaths }: { readonly stated?: StatedOrigin | undefined; readonly hasPaths: boolean },
   client: Client<unknown>,

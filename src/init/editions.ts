@@ -24,7 +24,7 @@ export type Edition = {
   readonly refusesUnsafeProjects: boolean;
 };
 
-/** That of version 0.5.0. */
+/** The edition of version 0.5.0. */
 export const firstEdition: Edition = {
   hasBuildVariables: false,
   hasProcesses: false,

@@ -52,7 +52,7 @@ export function pyprojectMistakeOf(folder: Folder): string | null {
     : null;
 }
 
-/** A missing or invalid file is empty. If the build needs an invalid one, its installer names the mistake. */
+/** Parses a file. A missing or invalid one counts as empty; if the build needs it, the installer names the mistake. */
 function tomlOf(folder: Folder, path: string): JsonRecord {
   const read = readToml(folder, path);
   return read instanceof TomlError ? {} : read;

@@ -32,7 +32,7 @@ export function isRenewalDue(known: BasePin | undefined, nowMs: number): boolean
   return known === undefined || Math.abs(nowMs - known.askedMs) >= renewalMs;
 }
 
-/** After a failed run, the former images stay for another day, so that a bad base doesn't hold up a correction. */
+/** Keeps the former images for another day after a failed run, so that a bad base doesn't hold up a correction. */
 export function basesAfterFailure(former: BaseImages, tried: BaseImages): BaseImages {
   return Object.fromEntries(
     Object.entries(former).map(([tag, one]) => [tag, { ...one, askedMs: (tried[tag] ?? one).askedMs }]),

@@ -44,7 +44,7 @@ export const listingChange: Shape<ListingChange> = object({
 
 export type Group = { readonly entries: readonly UploadEntry[]; readonly digest: string };
 
-/** Sorts a listing into `groupCount` groups. The order of the listing doesn't matter. Unchanged `former` groups stay. */
+/** Sorts a listing, whose order doesn't matter, into `groupCount` groups. It reuses unchanged `former` groups. */
 export function groupsOf(
   entries: readonly UploadEntry[],
   sha256: (text: string) => string,

@@ -31,7 +31,10 @@ const adapters: readonly (readonly [Operation, Adapter])[] = [
   [projectLogs, withNoticesAsLines],
 ];
 
-/** Its command sends lists of services, which are shorter. No text of this size exceeds a limit on values. */
+/**
+ * The largest body that is adapted. The first release sends smaller ones, and no body of this size can exceed a limit
+ * on JSON values.
+ */
 const adaptedBytesMax = limits.clusterRequestValuesMax;
 
 /** Removes keys from the body. A large body, and one without any of them, is passed on byte for byte. */

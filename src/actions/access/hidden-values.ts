@@ -76,7 +76,7 @@ export function hideInContainer(container: InspectedContainer): InspectedContain
   };
 }
 
-/** A line for a shell can begin with a variable, so all of it is hidden. */
+/** Hides the commands among the options completely, because a line for a shell can begin with a variable. */
 export function hideInOptions(options: AppOptions): AppOptions {
   const { buildCommand, startCommand, migrateCommand } = options;
   return {

@@ -187,7 +187,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<Made> {
   return { variables: archive.variables, id: snapshot.id, text, missing };
 }
 
-/** Finds what would make the backup fail, before anything is paused. `locks` gets that of the repository. */
+/** Finds what would make the backup fail, before anything is paused. It adds the repository's lock to `locks`. */
 export async function openFor(
   command: Command,
   wanted: Wanted,

@@ -59,7 +59,7 @@ export function warnOfPasswords(
   }
 }
 
-/** Without the generated passwords. Those belong to the data, so they are replaced with it. */
+/** The stored variables without the generated passwords. Those belong to the data, so they are replaced with it. */
 export function chosenVariables(queries: Command['context']['queries'], project: string): Variables {
   const all = Object.entries(variablesOf(queries, { project }));
   return Object.fromEntries(all.filter(([, one]) => one.isGenerated !== true));

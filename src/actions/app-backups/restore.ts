@@ -54,7 +54,7 @@ export type RestoreSource = {
   /** It is a part of this import from Docker: the data goes to the caller's node, and nothing starts. */
   readonly importId?: string;
   readonly savedMs: number;
-  /** Is stored with the data, unless somebody has changed the file meanwhile. */
+  /** The override file to store with the data, unless somebody has changed that file meanwhile. */
   readonly overrideChange?: OverrideChange | undefined;
   /** The restored volumes count as backed up at this time. */
   readonly backupMs: RestoreRecord['backupMs'];
@@ -62,7 +62,7 @@ export type RestoreSource = {
   readonly fetch: (restoring: Restoring, part: Part, target: Target) => Promise<string>;
   /** Gives the leader the images that no registry has. */
   readonly loadImages: (restoring: Restoring) => Promise<void>;
-  /** Runs before the application stops, when a failure is already undone. */
+  /** Runs before the application stops. If it throws, the restore is undone. */
   readonly beforeStop?: (restoring: Restoring) => Promise<void>;
   /** Throws if the loaded data is wrong, which undoes the restore. */
   readonly afterLoad?: (restoring: Restoring) => Promise<void>;

@@ -46,7 +46,7 @@ export async function tidyBackups(command: Command, wanted: Wanted): Promise<voi
     await (await context.schedules.backups()).noteUpkeep(series.name, { thinnedMs: nowMs });
 }
 
-/** What the removal has to know of a frequent backup. Reading each manifest instead would take a start of restic. */
+/** Returns the tags that tell the removal about a frequent backup. Without them, restic would read each manifest. */
 export function retentionFactsOf(made: Manifest): SnapshotFacts {
   const shared = [...Object.values(made.images), { snapshot: made.contents }].flatMap(
     (one) => one.snapshot ?? [],

@@ -10,7 +10,7 @@ export type SaveOnce = (stream: {
   readonly read: () => Pipe['input'];
 }) => Promise<string>;
 
-/** For one backup. With `isSharing`, it reuses earlier snapshots instead of reading the same data again. */
+/** Creates the `SaveOnce` of one backup. With `isSharing`, it reuses the snapshots of earlier backups. */
 export function savingOnce(
   archive: Archive,
   { tags, isSharing }: { readonly tags: readonly string[]; readonly isSharing: boolean },

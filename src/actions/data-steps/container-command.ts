@@ -19,7 +19,7 @@ export type ContainerCommand = {
 };
 
 const messagesLengthMax = 500;
-/** A dump comes in pieces of a few kilobytes. Passing each one on by itself costs more than copying its bytes. */
+/** A dump is passed on in batches of this size, because handling each small piece costs more than copying it. */
 const batchBytes = 256 * 1024;
 
 /** The running container with the volume `name`. `container` chooses among several. */

@@ -18,7 +18,7 @@ export type Pausing = {
   readonly node: Node;
   readonly id: string;
   readonly isToStop?: boolean | undefined;
-  /** Without a still copy, the backup fails. */
+  /** If no still copy is possible, the backup fails instead of stopping the containers. */
   readonly neverStops?: boolean;
   readonly maxPauseMs?: number | undefined;
 };

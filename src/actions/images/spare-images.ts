@@ -24,7 +24,7 @@ export function spareImages(context: ManagerContext): Controller {
   let restUntilMs = new Map<string, number>();
   let hasNews = true;
   let nextMs = Infinity;
-  /** null after a change that may lead to other ones. Finding them compares the files of revisions. */
+  /** The images for rollbacks, cached because finding them compares the files of revisions. null: find them again. */
   let former: readonly FormerImage[] | null = null;
   return {
     name: 'spare images',

@@ -26,7 +26,7 @@ export async function ownDataOf(
   return (await writtenOutsideBy(context, tasks)).filter((one) => one.isUnknown !== true);
 }
 
-/** The same with the files of an unknown kind. It only has those of the nodes that answer. */
+/** Like `ownDataOf`, but includes the files of an unknown kind. Both skip the nodes that don't answer. */
 export async function writtenOutsideBy(
   context: ManagerContext,
   tasks: readonly TaskObject[],

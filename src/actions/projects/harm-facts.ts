@@ -33,7 +33,10 @@ export async function findHarmFacts(
   return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
 }
 
-/** Adds the versions of the files that a new PostgreSQL would open. A pull may call for further ones. */
+/**
+ * Adds the versions of the files that a new PostgreSQL would open. Call it again after a pull, which may reveal further
+ * servers. It only asks about places that it doesn't know yet.
+ */
 export async function withPostgresVersions(
   parts: Parts,
   deployment: PreparedDeployment,

@@ -121,7 +121,10 @@ export async function performBackup(
   return [`saved as snapshot ${made}`, ...notes].join('; ');
 }
 
-/** Whether a run of a frequent schedule prunes, reads back and rehearses. One by hand repeats what has failed. */
+/**
+ * Whether a run of a frequent schedule prunes, reads back and rehearses. A manual run does that unless these steps have
+ * passed within the last day.
+ */
 function isDailyRun({ queries, clock }: ManagerContext, { name, trigger }: BackupRun): boolean {
   if (trigger !== 'manual') return trigger === 'schedule';
   const { dailyMs = 0, removalFailure, readBack } = queries.record(upkeepRecords, name)?.value ?? {};

@@ -45,7 +45,7 @@ export async function checkOrigin(
   return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
 }
 
-/** Only warns of other changes from such a checkout, because settings may have their own repository. */
+/** Warns if settings are changed from an unrelated checkout. That is allowed, as they may have their own repository. */
 export async function warnOfOtherOrigin(
   context: CliContext,
   target: Target,

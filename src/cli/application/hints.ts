@@ -96,7 +96,7 @@ function serverOption(shell: Shell, reach: Reach): string[] {
   }
 }
 
-/** Advice names its application, except for `deploy`, and for the commands of `compose` that show what runs. */
+/** Returns `-p NAME` for advice that lacks it: `deploy`, and the commands of `compose` that show what runs. */
 function applicationOption({ application }: Shell, name: string, verb: string = ''): string[] {
   if (application === undefined || verb === '-p') return [];
   const isNeeded =

@@ -13,7 +13,7 @@ export type Route = {
 
 type Routes = {
   readonly clusterId: string;
-  /** These give up soon. */
+  /** The context's own server and the other managers, with a short time limit for connecting. */
   readonly own: Route;
   readonly others: readonly Route[];
   /** The own server with the usual time limit, because it may only be slow. */

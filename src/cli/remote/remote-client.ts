@@ -122,7 +122,7 @@ function otherContexts(
   );
 }
 
-/** The user's other contexts for the cluster come first, because the managers' own addresses may be private. */
+/** Lists the ways to other managers. The user's contexts come first, as the managers' addresses may be private. */
 function standIns(env: Context['env'], remote: Remote, known: Managers): Remote[] {
   return [
     ...otherContexts(env, remote, known).map(({ name, host }) => ({

@@ -4,7 +4,10 @@ import { readTextIfThere, removeFile, syncDir, writeFileDurable } from '../../os
 import type { Volumes } from '../engine.ts';
 import type { VolumeFiles } from './volume-files.ts';
 
-/** A note has the inode of the files and the volume's time, so it doesn't count for restored or promoted files. */
+/**
+ * Keeps a note beside a volume during a database's first start. The note has the inode of the files and the volume's
+ * time of creation, so it doesn't count for restored or promoted files.
+ */
 export function firstStartNotes(files: VolumeFiles): Volumes['firstStart'] {
   const pathOf = (name: string): string => join(files.dirOf(name), 'first-start');
   const noteFor = async (name: string): Promise<string> =>

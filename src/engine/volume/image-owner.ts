@@ -29,7 +29,7 @@ const fromImage = ' from an image';
 /**
  * Gives an empty directory the owner, mode and extended attributes of the image's directory. What a container has set
  * stays, for example with `chown` in a job that runs first. An ordinary directory of root takes the volume from nobody.
- * In: `replaces`, whether it also replaces the owner from another image, or any owner, as for a volume's only user.
+ * In: `replaces`. `of-image` also replaces the owner from another image. `any` is for a volume's only user.
  */
 export function takeImageOwner(
   dir: VolumeDir,

@@ -14,7 +14,7 @@ export const minuteMs = 60_000;
 /** An interval is at least this many times as long as a run. */
 const restFactor = 5;
 
-/** Stretches an interval if the last runs have all been slow. The first one reads all data, so one is not enough. */
+/** Stretches an interval if the last runs have all been slow. It needs two, as the first one reads all data. */
 export function frequencyFor(everyMs: number, costsMs: readonly number[]): Frequency {
   const neededMs = costsMs.length < 2 ? 0 : restFactor * Math.min(...costsMs);
   return { everyMs, intervalMs: Math.max(everyMs, Math.ceil(neededMs / minuteMs) * minuteMs) };

@@ -189,7 +189,7 @@ async function listFiles(
   return found;
 }
 
-/** A link to a commit that Git would not fetch has no files, as in a clone and in the run of a push. */
+/** Lists the files of a repository inside another. One that Git would not fetch has none, as in a clone or a push. */
 async function listInnerRepository(
   parent: string,
   name: string,

@@ -44,7 +44,7 @@ export function findFiles(dir: string, names: readonly string[]): FoundFile[] {
 /** `digest`: its SHA-256, or the target of a link. `object`: the name that Git gives to these very bytes. */
 export type DigestedFile = Omit<FoundFile, 'stamp'> & Readonly<Record<'digest' | 'object', string>>;
 
-/** Adds the digests. The user's cache remembers them by stamps, so only changed files are read. Errors: CLI_CHECKOUT. */
+/** Adds the digests. The user's cache remembers them, so only changed files are read. Errors: CLI_CHECKOUT. */
 export function withDigests(
   dir: string,
   files: readonly FoundFile[],

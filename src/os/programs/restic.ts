@@ -119,7 +119,7 @@ export async function forget(
     throw resticFailure(repository, 'the repository has refused to remove a snapshot');
 }
 
-/** Frees the space of snapshots that were removed without that. */
+/** Frees the space of snapshots that were removed without pruning. */
 export async function prune(repository: Repository): Promise<void> {
   await pastLocks(repository, () => restic(repository, ['prune', '--quiet'], { mayBeIdle: true }));
 }

@@ -2,7 +2,7 @@ import { type Document, isCollection, isMap, isNode } from 'yaml';
 import { isEqual } from '../../base/record.ts';
 import { editableDocument } from './editable-document.ts';
 
-/** undefined removes the key. */
+/** A value to set at a path. undefined removes the key. */
 export type Edit = { readonly path: readonly string[]; readonly value: unknown };
 
 /** Sets values in the text of a compose file. Comments and all else stay. */

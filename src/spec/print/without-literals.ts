@@ -131,7 +131,7 @@ function assignmentsOf(node: unknown): Omit<Assignment, 'service'>[] {
   });
 }
 
-/** The loader's documents have each scalar as its text. */
+/** Whether a scalar means null. The loader's documents leave each scalar as text. */
 function isNull({ type, source = '' }: Scalar): boolean {
   return type === 'PLAIN' && resolvePlain(source) === null;
 }

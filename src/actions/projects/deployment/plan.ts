@@ -179,7 +179,7 @@ async function* checkLeftDir({
   yield* takeBackLeftDir(context, { projectName, paths, isDryRun });
 }
 
-/** A deployer's paths have always been apart, and a deployer must not learn of other applications. */
+/** Warns of paths that two applications share on the laptop only. A deployer must not learn of other applications. */
 async function* checkSplitPaths({
   context,
   deployment,

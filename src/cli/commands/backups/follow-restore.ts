@@ -15,7 +15,7 @@ type Restore = {
   readonly subject: string;
   /** What to say if the command ends before the outcome is known. */
   readonly unknown: string;
-  /** An upgrade of a database may also change it without a restore. */
+  /** The command upgrades a database, which it may also do without a restore. */
   readonly isUpgrade?: boolean;
   readonly flags?: Parameters<typeof printModes>[1];
 };

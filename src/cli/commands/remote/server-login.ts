@@ -13,7 +13,7 @@ export type Server = AsyncDisposable & {
   readonly target: SshTarget;
   readonly architecture: string;
   readonly isRoot: boolean;
-  /** That of its Flotilla, if it has one. */
+  /** The version of Flotilla that it has, if any. */
   readonly version: string | undefined;
 };
 
@@ -75,7 +75,7 @@ export function packageFor({ target, architecture }: Server, given: Package | nu
   );
 }
 
-/** An upgrade to this installation must not take a machine back to an older version. Errors: CLI_INSTALL. */
+/** Refuses to install this version on a machine that has a newer one. Errors: CLI_INSTALL. */
 export function refuseDowngrade(host: string, version: string | undefined): void {
   const [theirs = '', ours = ''] = [version ?? '', programVersion].map((one) => one.split('-')[0]);
   if (theirs.localeCompare(ours, 'en', { numeric: true }) > 0)

@@ -38,7 +38,10 @@ export type Harm = {
   readonly spare?: ((deployment: PreparedDeployment) => PreparedDeployment) | undefined;
 };
 
-/** null: there is nothing to compare. A restore is meant to replace data, and a failed deployment has to return. */
+/**
+ * Collects what a deployment is compared with. null: there is nothing to compare, for example because a restore is
+ * meant to replace data, or because a failed deployment has to return.
+ */
 export function changeOf(view: View, deployment: PreparedDeployment): ComparedChange | null {
   const { project, options, run, restoredFrom, isReturn, restores, redeploy } = deployment;
   if (run !== undefined || restoredFrom !== undefined || isReturn === true || options.noRecreate)

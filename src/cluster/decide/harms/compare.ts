@@ -14,7 +14,7 @@ import { formerSettings } from './former-settings.ts';
 import { movedDirectories } from './moved-directories.ts';
 
 export type Comparison = {
-  /** Without the harms that a rollback can spare. */
+  /** The deployment, with the parts that a rollback spares left as they are. */
   readonly deployment: PreparedDeployment;
   /** An error stops the change. */
   readonly diagnostics: readonly Diagnostic[];

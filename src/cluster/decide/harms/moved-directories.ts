@@ -66,7 +66,7 @@ export function movedDirectories({
   });
 }
 
-/** Whoever keeps a database's volume and image expects its data. With another volume or image, the user may move on. */
+/** Returns the hint for a moved database. The move is allowed unless the same volume and image suggest a mistake. */
 function wayOn(
   { projectName, name }: ServiceObject,
   expectsData: boolean,
@@ -81,7 +81,7 @@ function wayOn(
   };
 }
 
-/** null: it is no server with lasting data, or its image doesn't show the directory. */
+/** Finds a server's data directory. null: it is no server with lasting data, or its image doesn't declare one. */
 function dataDirOf(facts: ServiceFacts, places: readonly WrittenPlace[]): DataDir | null {
   const database = databaseOf(facts);
   const declared = facts.imageCommand?.volumes

@@ -43,7 +43,10 @@ export type UnkeptFiles = {
   readonly paths: readonly string[];
   /** Those of `paths` that are known to keep the files of another revision. */
   readonly replaced: readonly string[];
-  /** Path → digest, for the files that the revision had in a shell's directory, and that no rollback places. null: it was added later. */
+  /**
+   * Path → digest, for the files that the revision had in a shell's directory, and that no rollback places.
+   * null: the file was added later.
+   */
   readonly inPlace: Readonly<Record<string, string | null>>;
 };
 
