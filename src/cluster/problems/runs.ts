@@ -150,7 +150,9 @@ function lateFrequentBackup({ view, nowMs }: Facts, name: string, fix: Finding['
     title: 'Backup overdue',
     sinceMs: open.timeMs,
     cause: `a run of ${name} has not ended after ${humanDuration((nowMs - open.timeMs) / 1000).toLowerCase()}`,
-    fix: "it has much to upload, or waits for the application's migration, restore or other backup: let that end, or cancel it",
+    fix:
+      "it has much to upload, or waits for the application's migration, restore or other backup: " +
+      'let that end, or cancel it',
   };
 }
 

@@ -44,7 +44,8 @@ export async function* buildServices(
         kind: 'warning',
         message:
           `the build of ${name} gets no value for ARG ${withheld.join(', ')}, because an image shows its arguments, ` +
-          `and these are secrets or look like passwords. If one is not: flotilla env set ${project.name} --public KEY=VALUE`,
+          'and these are secrets or look like passwords. ' +
+          `If one is not: flotilla env set ${project.name} --public KEY=VALUE`,
       } satisfies DeployEvent);
     const unmarked = Object.entries(loaded.source.variables ?? {}).flatMap(([key, one]) =>
       Object.hasOwn(args, key) && one.isPublic !== true ? key : [],

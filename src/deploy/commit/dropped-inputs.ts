@@ -30,7 +30,8 @@ export function droppedInputs(job: CommitJob, loaded: LoadedProject): string[] {
       unused,
       (list) =>
         `no service gets these stored variables: ${list}. To give a service all stored variables, add ` +
-        `\`env_file: .env\` to it in the compose file or the override file. To remove one: flotilla env rm ${projectName} KEY`,
+        '`env_file: .env` to it in the compose file or the override file. ' +
+        `To remove one: flotilla env rm ${projectName} KEY`,
     ),
     ...warning(
       given.filter((name) => !found.used.has(name)),

@@ -115,7 +115,8 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
   const remarks: Remark[] = [];
   for (const path of paths) {
     const shown = mountName(path, loaded.deployment.workingDir);
-    const message = `the project has no ${isNameOfFile(path) ? 'file' : 'files in'} ${shown}, so the mount gets an empty directory`;
+    const lacking = isNameOfFile(path) ? 'file' : 'files in';
+    const message = `the project has no ${lacking} ${shown}, so the mount gets an empty directory`;
     const hint =
       origin.directory === 'snapshot' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'

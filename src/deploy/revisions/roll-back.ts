@@ -151,7 +151,8 @@ async function* formerValues(job: RollbackJob, kept: Readonly<Record<string, str
   yield {
     kind: 'warning',
     message:
-      `these variables came from --var, a shell or an env file, so they get their values of revision ${target.number} ` +
+      'these variables came from --var, a shell or an env file, ' +
+      `so they get their values of revision ${target.number} ` +
       `back: ${names.sort().join(', ')} (to keep a value, store it: flotilla env set ${projectName} KEY=VALUE)`,
   };
 }
