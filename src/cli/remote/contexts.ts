@@ -87,7 +87,7 @@ function isRemote(host: string): boolean {
   return host !== '' && !host.startsWith('unix://');
 }
 
-export function storeDir(env: Env, part: 'meta' | 'tls'): string {
+function storeDir(env: Env, part: 'meta' | 'tls'): string {
   return `${dirname(dockerConfigPath(env))}/contexts/${part}`;
 }
 
@@ -99,7 +99,7 @@ export function findContext(env: Env, name: string): StoredContext | null {
   return readContext(contextDir(env, 'meta', name));
 }
 
-export function readContext(dir: string): StoredContext | null {
+function readContext(dir: string): StoredContext | null {
   const meta = readJson(`${dir}/meta.json`);
   const name = isRecord(meta) ? textIn(meta, 'Name') : '';
   if (!isRecord(meta) || name === '') return null;

@@ -10,7 +10,7 @@ import type { ImageDir } from './image-owner.ts';
 /**
  * Copies the image's directory, with owners, modes and times, to `to` in the volume's own directory `dir`. A crash
  * leaves nothing there, or everything. The source is read through a descriptor in the container's root.
- * `only`: relative paths of the files to copy, instead of all. Out: whether the image has the directory.
+ * `only`: relative paths of the files to copy, instead of all. It does nothing if the image lacks the directory.
  */
 export async function copyUp(
   { root, target }: ImageDir,
@@ -19,9 +19,9 @@ export async function copyUp(
     to,
     only,
   }: { readonly dir: string; readonly to: string; readonly only?: readonly string[] | undefined },
-): Promise<boolean> {
+): Promise<void> {
   const source = openDirInside(root, target);
-  if (source === null) return false;
+  if (source === null) return;
   const fresh = join(dir, '_data.new');
   try {
     await removeTree(fresh);
@@ -47,7 +47,6 @@ export async function copyUp(
         message: `the image's files at ${target} can't be copied into the volume: ${complaint.trim()}`,
       });
     await renameDurable(fresh, to);
-    return true;
   } finally {
     closeFd(source);
   }

@@ -61,7 +61,7 @@ export function withDatabaseImage(
   }: { readonly database: DatabaseKind; readonly image: string; readonly target?: string },
 ): string {
   const [document, service] = [editableDocument(text), ['services', databaseNames[database].service]];
-  const mounts = [valueAt(document, [...service, 'volumes']) ?? []].flat().map((mount: unknown) => {
+  const mounts = mountsIn(document, service).map((mount) => {
     if (target === undefined || !isDataDir(databaseNamed(database), endsOf(mount)[1] ?? ''))
       return mount;
     return isRecord(mount) ? { ...mount, target } : endsOf(mount).with(1, target).join(':');
@@ -100,10 +100,9 @@ function variableEdit(
 function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit[] {
   const [service, database] = [['services', databaseNames[kind].service], databaseNamed(kind)];
   const copy = (...path: string[]): Edit => ({ path, value: valueAt(model, path) });
-  const mountsIn = (one: Document): unknown[] => [valueAt(one, [...service, 'volumes']) ?? []].flat();
   const isOfData = (mount: unknown): boolean => isDataDir(database, endsOf(mount)[1] ?? '');
-  const saved = mountsIn(model).find(isOfData);
-  if (saved === undefined || !mountsIn(document).some(isOfData)) return [];
+  const saved = mountsIn(model, service).find(isOfData);
+  if (saved === undefined || !mountsIn(document, service).some(isOfData)) return [];
   const [key = ''] = endsOf(saved);
   const dirName = database?.dirVariable?.name;
   const isNewVolume = model.hasIn(['volumes', key]) && !document.hasIn(['volumes', key]);
@@ -111,7 +110,7 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
     copy(...service, 'image'),
     {
       path: [...service, 'volumes'],
-      value: mountsIn(document).map((one) => (isOfData(one) ? saved : one)),
+      value: mountsIn(document, service).map((one) => (isOfData(one) ? saved : one)),
     },
     ...(dirName === undefined
       ? []
@@ -121,6 +120,10 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
       ? { path: ['volumes', key], value: valueAt(model, ['volumes', key]) ?? {} }
       : copy('volumes', key, 'name'),
   ];
+}
+
+function mountsIn(document: Document, service: readonly string[]): unknown[] {
+  return [valueAt(document, [...service, 'volumes']) ?? []].flat();
 }
 
 /** Returns the source and the target of a mount in either syntax. */

@@ -57,7 +57,7 @@ async function runAdd(
   const role = options['role'] === 'manager' ? 'manager' : 'worker';
   const client = await context.daemon();
   const { token, address } = await client.call(createJoinToken, { body: { role } });
-  await using server = await openServer(targetOf(destination, options), context.env);
+  await using server = await openServer(sshTargetFor(destination, options), context.env);
   const purpose = {
     NODE_TOKEN: token,
     NODE_MANAGER: address,
@@ -91,7 +91,7 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
     const destination = destinationOf(node);
     if (
       destination !== '' &&
-      !(await installOn(targetOf(destination, options), { payload: '--check' }, context.env))
+      !(await installOn(sshTargetFor(destination, options), { payload: '--check' }, context.env))
     )
       throw installFailure(
         `nothing was upgraded, because ssh can't log in to ${node.hostname} at ${destination}`,
@@ -106,7 +106,7 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
       NODE_ID: node.id,
       NODE_UNLOCK_KEY: node.role === 'manager' ? unlockKey : undefined,
     };
-    const target = targetOf(destinationOf(node), options);
+    const target = sshTargetFor(destinationOf(node), options);
     const isInstalled = await installOn(target, { payload: path, purpose }, context.env);
     if (isInstalled && (await becomesReady(client, node.id, version))) continue;
     const left = steps.slice(index).map((one) => `--node ${one.node.hostname}`);
@@ -181,7 +181,7 @@ async function unlockKeyOf(client: ApiClient): Promise<string | undefined> {
   }
 }
 
-function targetOf(host: string, options: Parsed['options']): SshTarget {
+function sshTargetFor(host: string, options: Parsed['options']): SshTarget {
   const user = text(options['sshUser']);
   const given = textList(options['sshOption']).flatMap((one) => ['-o', one]);
   return { host, user: null, port: null, options: [...(user === null ? [] : ['-l', user]), ...given] };

@@ -18,6 +18,7 @@ export const watchMs = 10_000;
 const retryMsMax = 30_000;
 
 type Service = Pick<ServiceObject, 'id'>;
+type DownService = { readonly serviceName: string; readonly message: string };
 
 export function hasCrashed(view: View, service: Service): boolean {
   return containersOf(view, service).some((one) => isDead(one) || isCrashing(one, view.timeMs));
@@ -43,14 +44,8 @@ export function retriesJudgedAtMs(view: View, projectName: string, release: Rele
 }
 
 /** Describes each service that a release has started in vain, with the last output of one container. */
-export function failedRetries(
-  view: View,
-  projectName: string,
-  release: Release,
-): { readonly serviceName: string; readonly message: string }[] {
-  const failed = retriedContainers(view, projectName, release).filter((one) =>
-    hasFailedAgain(one, release),
-  );
+export function failedRetries(view: View, projectName: string, release: Release): DownService[] {
+  const failed = failedContainers(view, projectName, release);
   return Array.from(new Map(failed.map((one) => [one.serviceName, one])), ([serviceName, task]) => {
     const { containerName, status, lastFailure = status } = task;
     const cause =
@@ -61,10 +56,7 @@ export function failedRetries(
 }
 
 /** Describes each of these services that has a route, but whose containers have all ended with 0. */
-export function endedServers(
-  view: View,
-  services: readonly ServiceObject[],
-): { readonly serviceName: string; readonly message: string }[] {
+export function endedServers(view: View, services: readonly ServiceObject[]): DownService[] {
   return services.flatMap((service) => {
     const containers = isRouted(service) ? containersOf(view, service) : [];
     const [first] = containers;
@@ -75,11 +67,7 @@ export function endedServers(
 }
 
 /** Describes each service that a run has left alone, and whose containers are all unhealthy. */
-export function unhealthyServers(
-  view: View,
-  projectName: string,
-  release: Release,
-): { readonly serviceName: string; readonly message: string }[] {
+export function unhealthyServers(view: View, projectName: string, release: Release): DownService[] {
   return servicesOfProject(view, projectName).flatMap((service) => {
     const containers = release.services.includes(service.name) ? [] : containersOf(view, service);
     const [first] = containers;
@@ -95,9 +83,7 @@ function withLastOutput(cause: string, { containerName, status }: TaskObject): s
 }
 
 export function isAnythingUp(view: View, projectName: string, release: Release): boolean {
-  const failed = retriedContainers(view, projectName, release).filter((one) =>
-    hasFailedAgain(one, release),
-  );
+  const failed = failedContainers(view, projectName, release);
   return servicesOfProject(view, projectName)
     .flatMap((one) => (one.run === undefined ? containersOf(view, one) : []))
     .some(
@@ -132,6 +118,10 @@ function hasFailedAgain(task: TaskObject, { startedMs }: Release): boolean {
 
 function isDead(task: TaskObject): boolean {
   return task.status.state === 'rejected' || (hasEnded(task) && !task.isDone);
+}
+
+function failedContainers(view: View, projectName: string, release: Release): TaskObject[] {
+  return retriedContainers(view, projectName, release).filter((one) => hasFailedAgain(one, release));
 }
 
 function retriedContainers(view: View, projectName: string, { retried = [] }: Release): TaskObject[] {
