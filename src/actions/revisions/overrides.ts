@@ -25,7 +25,7 @@ import { badRequest } from '../../base/bad-request.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { hasFailed } from '../../cluster/decide/revisions.ts';
 import { sourceOfRevision } from '../../cluster/decide/revisions/kept-source.ts';
-import type { Service } from '../../model/project.ts';
+import { volumeKeysOf } from '../../cluster/decide/stack-refs.ts';
 import { get, revisionsOfProject } from '../../cluster/state/view.ts';
 
 const overridesMax = 1_000;
@@ -109,17 +109,13 @@ export const overrideActions: readonly Action[] = [
   }),
 ];
 
-/** The keys of a service's named volumes. A later service with a database's name may be a proxy, which has none. */
-function volumeKeysOf(spec: Service | undefined): string[] {
-  return (spec?.volumes ?? []).flatMap(({ type, source }) => (type === 'volume' ? (source ?? []) : []));
-}
-
 /** Finds the override file with which a removed database has last run. Its volume needs the same version again. */
 function lastOverrideWith(queries: Queries, project: string, kind: DatabaseKind): string | undefined {
   const [view, { service }] = [queries.view(), databaseNames[kind]];
   const revision = revisionsOfProject(view, project).find((one) => {
     const definition = get(view, 'definition', one.services[service]?.definitionId ?? '');
-    return !hasFailed(one) && volumeKeysOf(definition?.spec).length > 0;
+    // A later service with the database's name may be a proxy, which has no volume.
+    return !hasFailed(one) && definition !== undefined && volumeKeysOf(definition.spec).length > 0;
   });
   const file = revision && sourceOfRevision(view, revision)?.files[overridePath];
   return file == null ? undefined : Buffer.from(file, 'base64').toString();
