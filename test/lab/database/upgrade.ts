@@ -69,6 +69,9 @@ async function takeOver(shop: Shop): Promise<void> {
   });
   await shop.type('flotilla domain maintenance off');
   await shop.requireAllOrders('a takeover during the upgrade');
+  for (const [, fix] of (await site.look('status')).matchAll(/`flotilla (volume rm \S+)`/g))
+    await site.run(fix);
+  await shop.untilNoProblem();
 }
 
 /** Starts the upgrade on another machine, cuts the power when the step begins, and boots the machine again. */
