@@ -22,7 +22,7 @@ test("the run says how the server gets the migration's database", async () => {
     Procfile: 'release: mkdir -p /rows && echo tables >/rows/a.db',
   });
   const first = await world.run(['deploy', '-p', 'links'], { cwd, timeoutMs: 180_000 });
-  expect(first.stdout + first.stderr).toContain('generate one: flotilla deploy --file none');
+  expect(first.stdout + first.stderr).toContain('generate one: flotilla deploy -p links --file none');
   const [, fix] = /server lacks its tables.*: flotilla (.*)/.exec(
     await ok('deploy -p links --file none'),
   );
