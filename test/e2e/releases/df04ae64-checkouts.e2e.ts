@@ -12,6 +12,7 @@ import { commandOf, linesOf, type ReleaseLab, upgrade, useRelease, writeFiles } 
 // A laptop uses what 0.6.0 has added, on two servers. Its checkouts are linked to these applications:
 // - `shop` has remembered files and profiles, large mounted files, and two volumes with a joint standby copy
 // - `blog` is generated with remembered options, and is on trial during the upgrade
+// - `news` is generated, and has had two versions
 // - `wiki` has been removed
 // The tests build on each other.
 let lab: ReleaseLab;
@@ -66,6 +67,7 @@ volumes: {orders: {${standby}}, invoices: {${standby}}}`,
   'shop-code/media/film': films[0],
   'blog-code/site/Dockerfile': 'FROM busybox\nCOPY . /www\nSTOPSIGNAL KILL\nCMD ["sh", "/www/start"]\n',
   'blog-code/site/start': 'httpd -p $PORT -h /www; until [ -e /tmp/crash ]; do sleep 0.5; done; exit 3',
+  'news-code/Dockerfile': 'FROM busybox\nCOPY page /\nSTOPSIGNAL KILL\nCMD ["sleep", "1d"]\n',
   'wiki-code/compose.yaml': `
 services:
   web: {${idle}, volumes: [pages:/pages], environment: {KEY: '\${KEY:?}'}}
@@ -114,6 +116,11 @@ test(
     await inCheckout('shop', '--context live deploy -p shop --file production.yaml --profile billing');
     await inCheckout('blog', '--context live deploy -p blog --dir site --port 8123 --trial 30m');
 
+    for (const page of ['good', 'bad']) {
+      writeFiles(laptop, { 'news-code/page': page });
+      await inCheckout('news', '--context live deploy -p news');
+    }
+
     await ok('env set wiki --secret KEY=horse');
     await inCheckout('wiki', '--context live deploy -p wiki');
     await inService('wiki', 'web', 'echo welcome >/pages/home');
@@ -140,6 +147,12 @@ test('after the upgrade, a `deploy` without options replaces no container', slow
   for (const program of [lab.program, flotilla]) await inCheckout('shop', 'deploy', program);
   await expectShop(films[0], 'released');
   expect(await runs('shop', 'blog')).toEqual(started);
+});
+
+test('a rollback skips the same code, although its file has been generated again', slow, async () => {
+  await ok('env set news COLOR=red');
+  for (const line of ['deploy', 'rollback']) await inCheckout('news', line);
+  expect(await inService('news', 'web', 'cat /page')).toBe('good');
 });
 
 test('the removed application comes back with its data and its secret', slow, async () => {

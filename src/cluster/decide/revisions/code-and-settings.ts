@@ -1,6 +1,7 @@
 import { isWithin, relativePath } from '../../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
 import { filledPathOf, fillKey, isSeedKey, partKey } from '../../../model/data/file-keys.ts';
+import { generatedFileOf } from '../../../model/generated-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import { restoreRevision, rollBack } from '../../../model/problems/fix-actions.ts';
 import type { FixAction } from '../../../model/problems/fix.ts';
@@ -32,7 +33,7 @@ type Loaded = {
 export function differenceOf(view: View, pair: Pair): Difference {
   const [before, after] = [pair.before, pair.after].map((one): Loaded | null => {
     const source = sourceOfRevision(view, one);
-    return source && { source, versions: versionsOf(view, one) };
+    return source && { source: withoutGeneratorNotes(source), versions: versionsOf(view, one) };
   });
   const isChanged = !isSameContent(pair.before, pair.after);
   if (before == null || after == null)
@@ -65,6 +66,14 @@ export function undoAction(view: View, projectName: string, number: number): Fix
     difference?.hasOtherCode === false &&
     (difference.hasOtherOverride || difference.variables.length > 0);
   return (isOfSettings ? restoreRevision : rollBack)(projectName, number);
+}
+
+/** Replaces a generated compose file by its text without comments, which differ between releases for the same code. */
+function withoutGeneratorNotes(source: RevisionSource): RevisionSource {
+  const [content, [path = '']] = [generatedFileOf(source), source.configFiles];
+  if (content === undefined) return source;
+  const text = new TextDecoder().decode(bytesFromBase64(content)).replaceAll(/^ *#.*\n/gm, '');
+  return { ...source, files: { ...source.files, [path]: text } };
 }
 
 function settingsOf({ source }: Loaded): Record<string, string> {
