@@ -49,7 +49,10 @@ export function findDatabase(
   const { service, mount } = found;
   const task = tasksOfService(queries.view(), service.id).find((one) => one.desired === 'running');
   if (task?.nodeId == null)
-    throw badRequest(`the database ${service.name} has no container`, `flotilla status ${project}`);
+    throw badRequest(
+      `the database ${service.name} has no container`,
+      service.desired === 'stopped' ? `flotilla app start -p ${project}` : `flotilla status ${project}`,
+    );
   requireReady(command, task.nodeId, project);
   const gap =
     clusterGap(queries.all('node'), 'databaseUpgrades') ??

@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { isLeftOut } from '../backups/backup-key.ts';
-import type { Project, Service } from '../project.ts';
+import type { Mount, Project, Service } from '../project.ts';
 import type { TaskImage } from '../task-object.ts';
 import { type Database, databaseNamed, databases, isDataDir, programOf } from './databases.ts';
 
@@ -88,12 +88,19 @@ export function databasesInMemory({ name: projectName, services, volumes }: Proj
       const volume = volumes?.[one.source ?? ''];
       return [one.type, volume?.driver_opts?.['type']].includes('tmpfs') && !isLeftOut(volume ?? one);
     });
-    const hasData = [...mounts.map((one) => one.target ?? ''), ...(spec.tmpfs ?? [])].some(
-      (one) =>
-        serverFilesIn({ projectName, spec }, { source: '', target: one.replace(/:.*/, '') }) !== null,
-    );
+    const hasData = hasDataOnTmpfs({ projectName, spec }, mounts);
     return hasData && databaseOf({ projectName, spec })?.isCache !== true ? name : [];
   });
+}
+
+/** Whether a server's files are below the key `tmpfs`, or in one of these mounts. */
+export function hasDataOnTmpfs(
+  service: ServiceFacts,
+  mounts: readonly Mount[] = (service.spec.volumes ?? []).filter((one) => one.type === 'tmpfs'),
+): boolean {
+  return [...mounts.map((one) => one.target ?? ''), ...(service.spec.tmpfs ?? [])].some(
+    (one) => serverFilesIn(service, { source: '', target: one.replace(/:.*/, '') }) !== null,
+  );
 }
 
 function ownCommandOf({ entrypoint, command }: Service): string {

@@ -201,12 +201,17 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   });
 }, 240_000);
 
-test('the rows from before a first named volume outlast a prune', async () => {
+test('the rows in an anonymous volume keep their password, and outlast a named volume and a prune', async () => {
   const named = blogOn('first', 1);
   const anonymous = { 'compose.yaml': named['compose.yaml'].replace(/ +volumes.*\n/, '') };
   const notes = laptopOf(world, 'notes', anonymous, { seenAt: '/srv' });
   await notes.ok('deploy');
   await fill(2, 'notes');
+  notes.write({ 'compose.yaml': anonymous['compose.yaml'].replace(/postgres:\w+@/, 'postgres:other@') });
+  expect(await notes.run('deploy')).toEqual({
+    code: 1,
+    output: expect.stringContaining('CLUSTER_LOCKED_OUT'),
+  });
   notes.write(named);
   expect(await notes.ok('deploy')).toContain('hides the data in an anonymous volume');
   await ok('volume prune -f');

@@ -12,6 +12,7 @@ import { placesWritten, placesWrittenInFile } from '../locations/written-places.
 import { volumeKeysOf } from '../stack-refs.ts';
 import type { ComparedChange } from './change.ts';
 import { decoded, type Login, loginOf, type Settings, storedSettings } from './logins.ts';
+import { keepsAnonymousFiles } from './moved-directories.ts';
 
 type NewLogin = { readonly before: Login; readonly after: Login; readonly clients: readonly string[] };
 
@@ -50,7 +51,7 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
       service,
       task,
       family: database.family,
-      keepsFiles: nextServer !== undefined,
+      keepsFiles: nextServer !== undefined || keepsAnonymousFiles(change, service),
     }));
   });
 }

@@ -1,6 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
-import { databaseOf, type ServiceFacts } from '../../../model/data/database-server.ts';
+import { databaseOf, hasDataOnTmpfs, type ServiceFacts } from '../../../model/data/database-server.ts';
 import { isDataDir } from '../../../model/data/databases.ts';
 import { tasksOfService } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
@@ -64,6 +64,20 @@ export function movedDirectories({
         : `to go back anyway, without that data: flotilla compose -p ${project.name} rollback ${restores}`;
     return [{ ...harm, message, hint, spare: (one) => withPresentService(view, one, service) }];
   });
+}
+
+/** Whether a server has its files in the anonymous volume of its image, and its next container would get them. */
+export function keepsAnonymousFiles(
+  { view, deployment, next }: ComparedChange,
+  service: ServiceObject,
+): boolean {
+  const { project, options } = deployment;
+  const [facts, spec] = [factsOf(view, service), next.get(service.name)];
+  if (spec === undefined || options.renewAnonVolumes) return false;
+  const before = dataDirOf(facts, placesWritten(view, service));
+  const after = dataDirOf({ ...facts, spec }, placesWrittenInFile(view, project, service.name));
+  const isInMemory = [service.spec, spec].some((one) => hasDataOnTmpfs({ ...facts, spec: one }));
+  return before?.mount === null && before.text === after?.text && !isInMemory;
 }
 
 /** Returns the hint for a moved database. The move is allowed unless the same volume and image suggest a mistake. */
