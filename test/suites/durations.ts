@@ -11,4 +11,4 @@ export const durations: Readonly<Record<string, number>> = JSON.parse(
 
 /** A file that has not been measured counts as a slow one. */
 export const usualSeconds = (file: string): number =>
-  durations[file] ?? { unit: 40, e2e: 200 }[kindOf(file)];
+  durations[file] ?? { unit: 40, e2e: 100 }[kindOf(file)];
