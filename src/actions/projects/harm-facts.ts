@@ -1,4 +1,5 @@
 import { measureDataOnNode, readPostgresVersionsOnNode, tryLoginOnNode } from '../../api/needs.ts';
+import type { ValueOf } from '../../base/shape.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
 import { type LoginChange, loginChangesOf } from '../../cluster/decide/harms/login-changes.ts';
@@ -48,18 +49,25 @@ export async function withPostgresVersions(
     const { source } = place;
     if (postgresVersions.has(source)) continue;
     const tasks = queries.tasks(deployment.project.name).filter((one) => one.serviceName === name);
-    const results = await askNodes(parts, {
-      nodes: nodesWithData(queries, source, tasks),
-      msMax: answerMsMax,
-      signal,
-      ask: (node, late) => node.call(readPostgresVersionsOnNode, { body: { source } }, late),
-    });
-    postgresVersions.set(
-      source,
-      [...answersOf(results).values()].flatMap((one) => Object.entries(one)),
-    );
+    const nodes = nodesWithData(queries, source, tasks);
+    postgresVersions.set(source, await readPostgresVersions(parts, { source }, { nodes, signal }));
   }
   return postgresVersions.size === 0 ? deployment : { ...deployment, postgresVersions };
+}
+
+/** Lists each directory of a place that has a PostgreSQL's files, with their major version. Silent nodes add none. */
+export async function readPostgresVersions(
+  parts: Parts,
+  body: ValueOf<typeof readPostgresVersionsOnNode.body.shape>,
+  { nodes, signal }: { readonly nodes: readonly NodeObject[]; readonly signal: AbortSignal },
+): Promise<[dir: string, version: string][]> {
+  const results = await askNodes(parts, {
+    nodes,
+    msMax: answerMsMax,
+    signal,
+    ask: (node, late) => node.call(readPostgresVersionsOnNode, { body }, late),
+  });
+  return [...answersOf(results).values()].flatMap((one) => Object.entries(one));
 }
 
 async function measureBoth(

@@ -1,12 +1,9 @@
-import { readPostgresVersionsOnNode } from '../../api/needs.ts';
 import { AppError } from '../../base/app-error.ts';
 import { officialTagOf } from '../../cluster/decide/harms/other-versions.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { addedDatabaseOf } from '../../model/data/added-database.ts';
-import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { Command } from '../data-steps/command.ts';
-
-const answerMsMax = 15_000;
+import { readPostgresVersions } from '../projects/harm-facts.ts';
 
 /**
  * Refuses to give the official PostgreSQL, while it works, the files of another major version.
@@ -24,14 +21,9 @@ export async function checkVersion(
     .find(({ spec }) => officialTagOf(spec) !== null);
   if (service === undefined) return;
   const versionsIn = async (incomingId?: string): Promise<string[]> => {
-    const results = await askNodes(context, {
-      nodes: [nodeOf(nodeId)],
-      msMax: answerMsMax,
-      signal,
-      ask: (node, late) =>
-        node.call(readPostgresVersionsOnNode, { body: { source: name, incomingId } }, late),
-    });
-    return [...answersOf(results).values()].flatMap((one) => Object.values(one));
+    const asked = { nodes: [nodeOf(nodeId)], signal };
+    const found = await readPostgresVersions(context, { source: name, incomingId }, asked);
+    return found.map(([, version]) => version);
   };
   const present = await versionsIn();
   const next = present.length === 0 ? [] : await versionsIn(hold.id);
