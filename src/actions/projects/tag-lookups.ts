@@ -80,8 +80,8 @@ export class TagLookups {
   }
 
   /**
-   * Gives the name to this image on the nodes that have it for another one, because a later `up` on such a node takes
-   * the image with that name. A node that fails keeps its image.
+   * Moves the tag to this digest on each of these nodes that has the tag, because a later `up` on such a node takes the
+   * tagged image. A node that fails keeps its image.
    */
   async renew(
     nodeIds: readonly string[],

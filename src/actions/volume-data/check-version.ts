@@ -6,7 +6,7 @@ import type { Command } from '../data-steps/command.ts';
 import { readPostgresVersions } from '../projects/harm-facts.ts';
 
 /**
- * Refuses to give the official PostgreSQL, while it works, the files of another major version.
+ * Refuses to give a healthy container of the official PostgreSQL the files of another major version.
  * Call it when the node has received the files for the volume `name`. Errors: CLUSTER_DATABASE_VERSION.
  */
 export async function checkVersion(
@@ -38,6 +38,6 @@ export async function checkVersion(
     message: `${service.name} runs PostgreSQL ${present[0]}, which can't read these files of version ${next[0]}`,
     hint:
       `first ${way}, and then repeat this command; ` +
-      `to change its image yourself afterwards, stop it first: flotilla app stop ${app} ${service.name}`,
+      `to change the image by hand instead, first stop the database: flotilla app stop ${app} ${service.name}`,
   });
 }

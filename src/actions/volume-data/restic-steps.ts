@@ -109,7 +109,8 @@ async function chosen(
     `snapshot ${snapshot.id.slice(0, 8)} has ${content}`,
     application === undefined || command !== undefined
       ? `to choose another one with --snapshot: ${list}`
-      : `--load overwrites the present data, but this keeps a copy: flotilla backup restore -p ${application}`,
+      : '--load overwrites the present data, but this command keeps a copy of that data: ' +
+          `flotilla backup restore -p ${application}`,
   );
 }
 

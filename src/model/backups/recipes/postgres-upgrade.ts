@@ -27,7 +27,8 @@ export const dumpForUpgrade: string = postgresLogin + requireNoClients + nameOwn
 export const countRows: string = String.raw`${postgresLogin}
 counts=$(sql -d template1 -c 'SELECT datname FROM pg_database WHERE datallowconn' | while IFS= read -r name; do
   PGDATABASE=$name PGOPTIONS='-c statement_timeout=0' sql <<'SQL' || exit
-SELECT format('SELECT count(*), md5(%L) FROM ONLY %I.%I', concat(current_database(), nspname, relname), nspname, relname)
+SELECT format('SELECT count(*), md5(%L) FROM ONLY %I.%I',
+  concat(current_database(), nspname, relname), nspname, relname)
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind = 'r' AND relpersistence <> 't' AND c.oid >= 16384
   AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') \gexec
