@@ -259,6 +259,8 @@ export type TaskObject = ObjectBase<'task'> & {
    * `restart`).
    */
   readonly isDone: boolean;
+  /** The start of the last run that a reboot has ended, and that its restart policy has not followed with another. */
+  readonly rebootedRunMs?: number;
   /** The grace period for stopping it, if a command set one. */
   readonly stopGraceMs: number | null;
   /** The signal with which a command stops or restarts it, if it named one. */
@@ -290,6 +292,11 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly former?: readonly FormerTask[];
   readonly status: TaskStatus;
 };
+
+/** Whether it is stopped because its node has rebooted, and not because somebody has asked for that. */
+export function isStoppedByReboot({ desired, rebootedRunMs, status }: TaskObject): boolean {
+  return desired === 'stopped' && rebootedRunMs === status.startedMs;
+}
 
 /** The time for a move that evens out the nodes. A large image may have to be pulled, and a slow program to start. */
 export const moveMsMax: number = 15 * 60_000;

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { failureOf } from '../../src/cluster/decide/task-goal.ts';
 import { serverErrorsOf } from '../../src/cluster/problems/routes.ts';
@@ -273,4 +274,30 @@ describe('failing requests', () => {
     const roots = problemsOf(world, facts).filter((one) => one.causedBy === undefined);
     expect(brief(roots)).toEqual(['critical disk-filling']);
   });
+});
+
+test('a service that a reboot has left stopped is a problem until it is started or stopped', () => {
+  const world = deployed(route);
+  const shop = { projectName: 'shop', services: [], stopGraceMs: null };
+  const reboot = () => {
+    world.reboot();
+    world.settle();
+    expect(kinds(world).sort()).toEqual(['critical exited', 'critical route-dead']);
+  };
+  reboot();
+  reboot();
+  expect(problemsOf(world)[0].fix).toContain('flotilla app start -p shop web');
+  world.decide((view) => decideStart(view, shop).changes);
+  world.settle();
+  expect(kinds(world)).toEqual([]);
+  reboot();
+  world.decide((view) => decideStop(view, shop));
+  world.settle();
+  expect(kinds(world)).toEqual([]);
+});
+
+test('a route is dead if its container has exited with 0', () => {
+  const status = { state: 'exited', exitCode: 0 };
+  const world = withTask(deployed(route), status, { isDone: true, desired: 'stopped' });
+  expect(kinds(world)).toEqual(['critical route-dead']);
 });

@@ -231,10 +231,12 @@ function afterReboot(view: View, task: TaskObject, isWoken: boolean): Change[] {
   // NOTE: a container that was being started for the first time continues, because the `up` has not finished.
   // So does one that its node has not been able to start again yet, for example after a backup.
   const isStartPending = task.status.desired === 'prepared' || task.status.desired === null;
+  const { startedMs } = task.status;
   const comesBack =
-    task.status.startedMs === null ||
+    startedMs === null ||
     isStartPending ||
     (service !== undefined &&
       comesBackAfterReboot(restartPolicyOf(asVersionOf(service, task).spec), wasAlive));
-  return [patch<'task'>(task, { desired: comesBack ? 'prepared' : 'stopped', status })];
+  if (comesBack) return [patch<'task'>(task, { desired: 'prepared', status })];
+  return [patch<'task'>(task, { desired: 'stopped', rebootedRunMs: startedMs, status })];
 }

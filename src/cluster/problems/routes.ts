@@ -155,16 +155,15 @@ export function nameOf({ host, path }: AssignedRoute): string {
   return `${host}${path === '/' ? '' : path}`;
 }
 
-/** Not if it was stopped or scaled to 0, or while a backup or a move holds its data. */
+/** Whether visitors should reach it. Not if a command has stopped it or scaled it to 0, or while a backup or a move holds its data. */
 function isMeantToServe(view: View, service: ServiceObject): boolean {
-  const isWanted = (task: TaskObject): boolean =>
-    !isLeaving(task) && task.desired !== 'stopped' && holdOn(view, task) == null;
+  const isWanted = (task: TaskObject): boolean => !isLeaving(task) && holdOn(view, task) == null;
   return service.desired === 'running' && tasksOfService(view, service.id).some(isWanted);
 }
 
 /** A container that was ready before its route got another port is not starting. */
-function isStarting({ isDone, status }: TaskObject): boolean {
-  if (isDone || status.closedPort?.isAdded === true) return false;
+function isStarting({ desired, status }: TaskObject): boolean {
+  if (desired === 'stopped' || status.closedPort?.isAdded === true) return false;
   return status.health === 'starting' || status.closedPort?.isOverdue !== true;
 }
 

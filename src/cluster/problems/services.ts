@@ -7,7 +7,7 @@ import { withoutContainerName } from '../../model/released-texts.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import { isStoppedByReboot, type TaskObject } from '../../model/task-object.ts';
 import { displacedFromOf } from '../../model/task-move.ts';
 import { isLeaving, projectGraph } from '../decide/facts.ts';
 import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
@@ -34,7 +34,7 @@ import { restartPolicyOf } from '../restart.ts';
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
   readonly isOfMemory?: boolean;
-  readonly ownFix?: string;
+  readonly ownFix?: Finding['fix'];
 };
 
 /** How long an automatic rollback is pointed out. */
@@ -59,7 +59,11 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   const isSpare = (task: TaskObject): boolean =>
     task.nodeId === null && shutdownOf(get(view, 'node', displacedFromOf(task) ?? '')) !== undefined;
   const tasks = tasksOfService(view, service.id).filter(
-    (one) => !isLeaving(one) && !one.isDone && one.desired !== 'stopped' && !isSpare(one),
+    (one) =>
+      !isLeaving(one) &&
+      !one.isDone &&
+      (one.desired !== 'stopped' || isStoppedByReboot(one)) &&
+      !isSpare(one),
   );
   const failures = tasks.map((task) => failureOf(view, task, nowMs));
   // Whoever starts a container with `run` sees how it starts and ends.
@@ -214,6 +218,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       causedBy: lostNodeId(node.hostname),
       lostNode: node,
     };
+  if (isStoppedByReboot(task)) return stopByReboot(task);
   const last = state === 'restarting' ? status : task.lastFailure;
   if (isCrashing(task, nowMs))
     return {
@@ -256,6 +261,17 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
     title: 'Unhealthy',
     cause: `the health check of ${name} fails`,
     sinceMs: updatedMs,
+  };
+}
+
+function stopByReboot({ containerName, projectName, serviceName, updatedMs }: TaskObject): Failure {
+  const start = startService(projectName, serviceName);
+  return {
+    kind: 'exited',
+    title: 'Down since a reboot',
+    cause: `${containerName} has no restart policy that starts it after a reboot`,
+    sinceMs: updatedMs,
+    ownFix: advice`start it: \`${start}\`; for the next reboot, give it \`restart: unless-stopped\``,
   };
 }
 
