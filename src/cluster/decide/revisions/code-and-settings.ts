@@ -1,5 +1,5 @@
 import { isWithin, relativePath } from '../../../base/absolute-path.ts';
-import { bytesFromBase64 } from '../../../base/base64.ts';
+import { base64FromBytes, bytesFromBase64 } from '../../../base/base64.ts';
 import { filledPathOf, fillKey, isSeedKey, partKey } from '../../../model/data/file-keys.ts';
 import { generatedFileOf } from '../../../model/generated-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
@@ -73,7 +73,10 @@ function withoutGeneratorNotes(source: RevisionSource): RevisionSource {
   const [content, [path = '']] = [generatedFileOf(source), source.configFiles];
   if (content === undefined) return source;
   const text = new TextDecoder().decode(bytesFromBase64(content)).replaceAll(/^ *#.*\n/gm, '');
-  return { ...source, files: { ...source.files, [path]: text } };
+  return {
+    ...source,
+    files: { ...source.files, [path]: base64FromBytes(new TextEncoder().encode(text)) },
+  };
 }
 
 function settingsOf({ source }: Loaded): Record<string, string> {
