@@ -53,7 +53,7 @@ export async function flushRedis(
       gaps.push({
         data: `the writes that ${container.name} only has in memory`,
         advice:
-          `start it with --appendonly yes, or back up with --stop; ` +
+          'give it its password in the variable REDISCLI_AUTH, or back up with --stop; ' +
           `it could not be asked to save: ${error.message}`,
       });
     }
