@@ -88,7 +88,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   const subject =
     hasSubject || present !== undefined
       ? subjectOptions(present?.plan?.source)
-      : await ofDirectory(context);
+      : await ofDirectory(context, name);
   const source = named ?? (await sourceOf({ ...options, ...subject }, context));
   const cron = text(options['cron']) ?? present?.plan?.cron;
   // An older leader doesn't list the plan.
@@ -143,11 +143,17 @@ async function checkApplication(
     throw usage(`the schedule ${name} was not changed`, `to back up ${linked}, choose another name`);
 }
 
-/** The flag for the application of the directory, if that is deployed. */
-async function ofDirectory(context: CliContext): Promise<Parsed['options']> {
+/** The flag for the directory's application, if that is deployed. It warns if the schedule is named after another. */
+async function ofDirectory(context: CliContext, schedule: string): Promise<Parsed['options']> {
   const application = await applicationOf(context, {});
   const all = await (await context.daemon()).call(listProjects, {});
-  return all.some((one) => one.name === application) ? { application } : {};
+  if (!all.some((one) => one.name === application)) return {};
+  if (schedule !== application && all.some((one) => one.name === schedule))
+    await context.err.write(
+      `WARN the schedule ${schedule} backs up ${application}, the application of this directory. ` +
+        `To back up ${schedule} instead, add --application ${schedule}\n`,
+    );
+  return { application };
 }
 
 function nextSteps(name: string, source: Source): string {
