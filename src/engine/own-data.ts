@@ -12,6 +12,7 @@ import { closeRootfs, openRootfs } from '../os/rootfs.ts';
 import { openLiveTree } from './build/live-tree.ts';
 import { toLatin1, type Tree } from './build/tree.ts';
 import type { Engine, OwnDataWanted } from './engine.ts';
+import { type VolumeDir, volumeDirAt } from './volume/volume-dir.ts';
 import { copyUp } from './volume/copy-up.ts';
 
 /** A report looks no further. Saving looks at all files. */
@@ -20,7 +21,7 @@ const placesMax = 20;
 /** A directory with more files than this has no database that only its first bytes reveal. */
 const headsInDirMax = 50;
 
-/** The databases and uploads that a container has written outside of its mounts. */
+/** The databases and uploads that a container has written outside of its mounts. A `named` path may be in a volume. */
 export async function findOwnData(
   engine: Engine,
   id: string,
@@ -46,7 +47,7 @@ export async function saveOwnData(
   );
   const named = wanted === null ? saved : [wanted.path];
   for (const place of await placesOf(engine, id, { named, limit: Infinity })) {
-    const { path, form, files, isUnknown } = place;
+    const { path, form, files, isUnknown, inVolume } = place;
     if (wanted === null ? saved.includes(path) : wanted.path !== path) continue;
     const { keptAs, projectName, serviceName } = described(container, place);
     const key = wanted?.key ?? volumeKeyOf(serviceName, path);
@@ -75,10 +76,11 @@ export async function saveOwnData(
               message: `${container.name} is running, so ${path} can't be copied`,
               hint: 'try again',
             });
-          const root = openRootfs(mounted);
-          await copyUp({ root, target }, { dir, to: join(dir, '_data'), only }).finally(() =>
-            closeRootfs(root),
-          );
+          const root = openRootfs(inVolume?.mountpoint ?? mounted);
+          await copyUp(
+            { root, target: inVolume?.dir ?? target },
+            { dir, to: join(dir, '_data'), only },
+          ).finally(() => closeRootfs(root));
         });
       await transfers.receiveBy(incoming, fill, new AbortController().signal);
       if (isOutdated)
@@ -132,7 +134,7 @@ async function placesOf(
   engine: Engine,
   id: string,
   { named, limit }: { readonly named: readonly string[]; readonly limit: number },
-): Promise<DataPlace[]> {
+): Promise<(DataPlace & { readonly inVolume?: VolumeDir })[]> {
   const targets = [...engine.containers.mounts(id), ...(engine.containers.spec(id)?.files ?? [])].map(
     (one) => one.target,
   );
@@ -170,12 +172,14 @@ async function placesOf(
       listed.set(dir, names);
       return names;
     };
-    return ownDataPlaces({
-      files: [...heads.keys()],
-      headOf: (file) => heads.get(file) ?? '',
-      namesInImage,
-      named,
-    });
+    const inVolumes = await Promise.all(
+      named.map(async (path) => {
+        const inVolume = await volumeDirAt(engine, id, path);
+        return inVolume === null ? [] : ({ path, form: 'directory', files: [], inVolume } as const);
+      }),
+    );
+    const written = { files: [...heads.keys()], headOf: (file: string) => heads.get(file) ?? '' };
+    return [...inVolumes.flat(), ...ownDataPlaces({ ...written, namesInImage, named })];
   } finally {
     for (const tree of trees) tree.close();
   }

@@ -20,6 +20,7 @@ import {
   volumesSetAside,
   withAnonymousSetAside,
 } from '../cluster/decide/locations/set-aside.ts';
+import { onlyWarns } from '../cluster/decide/harms/change.ts';
 import {
   decideRemoveNode,
   decideUpdateNode,
@@ -211,7 +212,11 @@ export function createControl(options: {
           checked?.view === view ? checked.decision : decideUp(view, deployment, idGenerator),
         );
         const decision = { ...rest, changes: withPut(view, deployment, changes, options.clock.nowMs()) };
-        const dropping = { projectName: deployment.project.name, anonymousVolumes };
+        const dropping = {
+          projectName: deployment.project.name,
+          anonymousVolumes,
+          isImplicit: !onlyWarns(deployment),
+        };
         return anonymousVolumes.length === 0
           ? decision
           : keeping(view, { ...dropping, decision }, idGenerator);

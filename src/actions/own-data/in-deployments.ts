@@ -2,6 +2,9 @@ import { findOwnData, saveOwnData } from '../../api/own-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { waitUntil } from '../../base/wait-until.ts';
+import { cleanPath } from '../../base/clean-path.ts';
+import { filledTargetsOf } from '../../cluster/decide/harms/covered-data.ts';
+import { isNewLocalVolume } from '../../cluster/decide/locations/mounts.ts';
 import { isOldCopy, keptAdvice, keptUntilMs } from '../../model/data/data-hold.ts';
 import {
   type AppWithData,
@@ -124,13 +127,23 @@ function keepingTasks({ context, deployment }: Admitted): TaskObject[] {
 async function takingsOf(admitted: Admitted): Promise<Taking[]> {
   const { context, caller, deployment } = admitted;
   const takings: Taking[] = [];
-  for (const task of deployment.options.noRecreate ? [] : keepingTasks(admitted)) {
+  const keeping = deployment.options.noRecreate ? [] : keepingTasks(admitted);
+  const filled = filledTargetsOf(context.queries.view(), deployment);
+  const others = lastingTasks(context, deployment.project.name).filter((one) =>
+    filled.has(one.serviceName),
+  );
+  for (const task of new Set([...keeping, ...others])) {
+    const isWanted = (target: string): boolean =>
+      keeping.includes(task) || filled.get(task.serviceName)?.includes(cleanPath(target)) === true;
     const service = context.queries.get('service', task.serviceId);
     const present = service?.specHash === task.specHash ? (service.spec.volumes ?? []) : [];
     const keys = new Map(
       (deployment.project.services[task.serviceName]?.volumes ?? []).flatMap(
         ({ type, source, target = '' }) =>
-          type === 'volume' && source && !present.some((one) => one.target === target)
+          type === 'volume' &&
+          source &&
+          isWanted(target) &&
+          !present.some((one) => one.target === target)
             ? [[writtenPathOf(target), source] as const]
             : [],
       ),
@@ -159,14 +172,8 @@ async function* take(
   { context, caller, deployment: { project } }: Admitted,
   { task, data, key }: Taking,
 ): Events {
-  const {
-    name = `${project.name}_${key}`,
-    labels: own,
-    driver_opts: options,
-    external,
-  } = project.volumes?.[key] ?? {};
-  const isPlain = options === undefined && external !== true && !name.includes('{{');
-  const isNew = isPlain && !context.queries.all('volume').some((one) => one.name === name);
+  const { name = `${project.name}_${key}`, labels: own } = project.volumes?.[key] ?? {};
+  const isNew = isNewLocalVolume(context.queries.view(), project, key);
   const labels = { ...own, ...volumeLabelsOf(project.name, key) };
   const node = context.node(task.nodeId);
   const body = { containerId: task.containerId, path: data.path, name, key, ...(isNew && { labels }) };

@@ -8,7 +8,7 @@ import type { Change } from '../../model/transaction.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { hostnamesOfProject } from '../../cluster/decide/locations/hostnames.ts';
-import { slotsToSetAside } from '../../cluster/decide/locations/set-aside.ts';
+import { type Dropping, slotsToSetAside } from '../../cluster/decide/locations/set-aside.ts';
 
 /** An anonymous volume whose service was removed. `owner`: `PROJECT/SERVICE/SLOT`. */
 export type AbandonedVolume = Pick<ListedVolume, 'name' | 'createdMs'> & {
@@ -19,12 +19,13 @@ export type AbandonedVolume = Pick<ListedVolume, 'name' | 'createdMs'> & {
 
 const listMsMax = 3_000;
 
-/** For a command that may drop anonymous volumes: those that a schedule or a standby copy covers. */
+/** Lists the anonymous volumes that are set aside if a command drops them. */
 export async function protectedVolumesOf(
   context: ManagerContext,
   projectName: string,
+  { isImplicit = false }: Pick<Dropping, 'isImplicit'> = {},
 ): Promise<AnonymousVolume[]> {
-  const slots = slotsToSetAside(context.queries.view(), projectName);
+  const slots = slotsToSetAside(context.queries.view(), { projectName, isImplicit });
   return slots.length === 0
     ? []
     : (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);

@@ -2,6 +2,7 @@ import { measureDataOnNode, readPostgresVersionsOnNode, tryLoginOnNode } from '.
 import type { ValueOf } from '../../base/shape.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
+import { droppedMountsOf } from '../../cluster/decide/harms/dropped-mounts.ts';
 import { type LoginChange, loginChangesOf } from '../../cluster/decide/harms/login-changes.ts';
 import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { newServersOf } from '../../cluster/decide/harms/other-versions.ts';
@@ -26,7 +27,11 @@ export async function findHarmFacts(
   const change = changeOf(parts.queries.view(), deployment);
   if (change === null) return undefined;
   const [uses, logins] = await Promise.all([
-    Promise.all(dataSwitchesOf(change).map((one) => measureBoth(parts, one, signal))),
+    Promise.all(
+      [...dataSwitchesOf(change), ...droppedMountsOf(change)].map((one) =>
+        measureBoth(parts, one, signal),
+      ),
+    ),
     Promise.all(
       loginChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : [])),
     ),
@@ -72,7 +77,7 @@ export async function readPostgresVersions(
 
 async function measureBoth(
   parts: Parts,
-  { service, from, to }: DataSwitch,
+  { service, from, to }: Pick<DataSwitch, 'service' | 'from'> & Partial<Pick<DataSwitch, 'to'>>,
   signal: AbortSignal,
 ): Promise<[string, DataUse][]> {
   const { queries, clock } = parts;

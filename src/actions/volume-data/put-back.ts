@@ -85,21 +85,25 @@ async function targetFor(
   const { [copyLabels.of]: name = '', [copyLabels.target]: path } = labels;
   const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
   if (projectName !== undefined && path !== undefined) {
+    const heirs = heirsOf(context, { projectName, service: key, kept });
     const slots = context.queries
       .tasks(projectName)
       .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
-        serviceName === key && String(slot) === number && at !== null
+        heirs.includes(serviceName) && String(slot) === number && at !== null
           ? { source, slot, nodeId: at }
           : [],
       );
-    const found = (await anonymousVolumesOf(context, slots)).find((one) => one.target === path);
-    if (found === undefined)
+    const [found, ...others] = (await anonymousVolumesOf(context, slots)).filter(
+      (one) => one.target === path,
+    );
+    const owner = context.queries.get('service', found?.slot?.split('/')[0] ?? '');
+    if (found === undefined || owner === null || others.some((one) => one.slot !== found.slot))
       throw backupFailure(
         `${kept} has the files of ${path} in container ${number} of ${key}, which does not exist`,
         `in the directory of its compose file, first run: flotilla compose -p ${projectName} create`,
       );
     const own = {
-      [ownerLabel]: `${projectName}/${key}/${number}`,
+      [ownerLabel]: `${projectName}/${owner.name}/${number}`,
       [anonymousLabel]: '',
       [slotLabel]: found.slot ?? '',
       [targetLabel]: path,
@@ -118,6 +122,17 @@ async function targetFor(
       ? { ownerName: new Owners(context).ofVolume({ name: kept }) }
       : { owner: { projectName, key }, labels: volumeLabelsOf(projectName, key) };
   return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
+}
+
+/** Names the service of a kept anonymous volume. If that was renamed, it is among those that its removal has added. */
+function heirsOf(
+  { queries }: ManagerContext,
+  { projectName, service, kept }: Readonly<Record<'projectName' | 'service' | 'kept', string>>,
+): string[] {
+  const services = queries.services(projectName);
+  if (services.some((one) => one.name === service)) return [service];
+  const removedMs = queries.all('volume').find((one) => one.name === kept)?.createdMs;
+  return services.filter((one) => one.createdMs === removedMs).map((one) => one.name);
 }
 
 /** Deletes the removed volumes whose week is over. One that a container mounts stays until that has gone. */

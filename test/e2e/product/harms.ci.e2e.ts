@@ -201,7 +201,7 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   });
 }, 240_000);
 
-test('the rows in an anonymous volume keep their password, and outlast a named volume and a prune', async () => {
+test('the rows in an anonymous volume keep their password, outlast a prune, and follow into a named volume', async () => {
   const named = blogOn('first', 1);
   const anonymous = { 'compose.yaml': named['compose.yaml'].replace(/ +volumes.*\n/, '') };
   const notes = laptopOf(world, 'notes', anonymous, { seenAt: '/srv' });
@@ -212,11 +212,16 @@ test('the rows in an anonymous volume keep their password, and outlast a named v
     code: 1,
     output: expect.stringContaining('CLUSTER_LOCKED_OUT'),
   });
-  notes.write(named);
+  notes.write({
+    'compose.yaml': named['compose.yaml'].replace('  db:\n', '$&    x-keep-data: false\n'),
+  });
   expect(await notes.ok('deploy')).toContain('hides the data in an anonymous volume');
   await ok('volume prune -f');
   notes.write(anonymous);
   await notes.ok('deploy');
+  expect(await rows('notes')).toBe('2');
+  notes.write(blogOn('second', 1));
+  expect(await notes.ok('deploy')).not.toContain('hides');
   expect(await rows('notes')).toBe('2');
 }, 120_000);
 

@@ -9,6 +9,7 @@ import { protectedVolumesOf } from '../anonymous-data.ts';
 import { awaitMigrations } from '../releases.ts';
 import { confined } from './accept.ts';
 import { type DeploymentPlan, locate, pinned } from './plan.ts';
+import { onlyWarns } from '../../../cluster/decide/harms/change.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 import { withImageCommands } from '../deployed-images.ts';
 import { withPostgresVersions } from '../harm-facts.ts';
@@ -73,7 +74,11 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
   await confined(context, admitted.accepted, { ...caller, isPlan: true });
   const { renewAnonVolumes, removeOrphans } = deployment.options;
   const dropped =
-    renewAnonVolumes || removeOrphans ? await protectedVolumesOf(context, deployment.project.name) : [];
+    renewAnonVolumes || removeOrphans
+      ? await protectedVolumesOf(context, deployment.project.name, {
+          isImplicit: !onlyWarns(deployment),
+        })
+      : [];
   lastCheck?.();
   const before = workingRevision(context.queries.view(), deployment.project.name);
   const routes =

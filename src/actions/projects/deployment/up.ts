@@ -1,3 +1,4 @@
+import { filledTargetsOf } from '../../../cluster/decide/harms/covered-data.ts';
 import { lockData, requireDeployable } from '../../../manager/data-lock.ts';
 import { keepsData } from '../../../model/generated-keys.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
@@ -49,8 +50,10 @@ export async function* up(
     yield* followDeployment(applied, deploymentRemarks);
   };
   const { project, configFiles } = admitted.deployment;
-  if (!Object.values(project.services).some((one) => keepsData(one, configFiles)))
-    return yield* deploy(admitted);
+  const mayCopyFiles =
+    Object.values(project.services).some((one) => keepsData(one, configFiles)) ||
+    filledTargetsOf(context.queries.view(), admitted.deployment).size > 0;
+  if (!mayCopyFiles) return yield* deploy(admitted);
   yield* (await import('../../own-data/in-deployments.ts')).keepingData(admitted, deploy);
 }
 

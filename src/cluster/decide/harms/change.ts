@@ -66,6 +66,11 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
   };
 }
 
+/** Whether it comes from one of Docker's commands or from `compose rollback`, which keep their meaning. */
+export function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
+  return [commit, redeploy, source].every((one) => one === undefined);
+}
+
 /** Lists the spared parts of the running revision, without the services that the new settings give another place. */
 function stillSpared(
   view: View,

@@ -6,7 +6,8 @@ import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { placesWrittenInFile } from '../locations/written-places.ts';
 import { problem } from '../stack-objects.ts';
-import { changeOf, type Harm } from './change.ts';
+import { changeOf, type Harm, onlyWarns } from './change.ts';
+import { droppedMounts } from './dropped-mounts.ts';
 import { hiddenData } from './hidden-data.ts';
 import { lockouts } from './lockouts.ts';
 import { lostProtection } from './lost-protection.ts';
@@ -25,7 +26,9 @@ export function compareChange(view: View, deployment: PreparedDeployment): Compa
   const change = changeOf(view, deployment);
   const ofSettings = formerSettings(view, deployment);
   if (change === null) return { deployment, diagnostics: ofSettings };
-  const ofData = [...hiddenData(change), ...movedDirectories(change), ...lostProtection(change)];
+  const ofData = [hiddenData, movedDirectories, droppedMounts, lostProtection].flatMap((find) =>
+    find(change),
+  );
   if (onlyWarns(deployment))
     return {
       deployment,
@@ -68,11 +71,6 @@ export function checkRemainder(
     severity: 'error',
     message: `nothing is left to roll back: ${one.message}`,
   }));
-}
-
-/** Whether it comes from one of Docker's commands or from `compose rollback`, which keep their meaning. */
-export function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
-  return [commit, redeploy, source].every((one) => one === undefined);
 }
 
 function asWarning({ code, path, message }: Harm): Diagnostic {

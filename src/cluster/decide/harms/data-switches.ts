@@ -37,7 +37,8 @@ export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
   );
 }
 
-function placesLeftBy(
+/** Lists the places with data that a service would stop writing to. */
+export function placesLeftBy(
   { view, deployment, next }: ComparedChange,
   service: ServiceObject,
 ): WrittenPlace[] {
@@ -62,11 +63,12 @@ function switchOf(
   const to = successorOf(change, service, from);
   if (to === null && !isRollbackOf(`services.${service.name}`)) return null;
   const having = (place: WrittenPlace) => (revision: RevisionObject) =>
-    touches(placesIn(view, revision, service), place);
+    isWrittenIn(view, revision, { service, place });
   const hasWorked =
     history.some(having(from)) ||
     tasksOfService(view, service.id).some((task) => isReady(task, service));
-  if (!hasWorked || (to === null && !isRemovedWith(change, service, from))) return null;
+  const isRemoved = !change.next.has(service.name) && isAbandoned(change, from);
+  if (!hasWorked || (to === null && !isRemoved)) return null;
   const left = to === null ? undefined : history.find(having(to));
   if (left === undefined && !isRollbackOf(`services.${service.name}`)) return null;
   const formerNumber =
@@ -85,7 +87,7 @@ function switchOf(
 }
 
 /** Finds the place that takes the role of `from`. For a database that was renamed, an added service has it. */
-function successorOf(
+export function successorOf(
   change: ComparedChange,
   service: ServiceObject,
   from: WrittenPlace,
@@ -114,25 +116,24 @@ function successorOf(
   return places.find((one) => gained.includes(one) && isSameRole(one)) ?? null;
 }
 
-/** Whether the change removes the service, and leaves nobody who writes to this place. */
-function isRemovedWith(
-  { view, deployment, next }: ComparedChange,
-  { name }: ServiceObject,
+/** Whether the change leaves nobody who writes to this place. */
+export function isAbandoned(
+  { view, deployment: { project } }: ComparedChange,
   place: WrittenPlace,
 ): boolean {
-  const { project } = deployment;
-  return (
-    !next.has(name) &&
-    Object.keys(project.services).every(
-      (other) => !touches(placesWrittenInFile(view, project, other), place),
-    )
+  return Object.keys(project.services).every(
+    (name) => !touches(placesWrittenInFile(view, project, name), place),
   );
 }
 
-/** Lists what a service has written to in a revision. If it had another name then, all services count. */
-function placesIn(view: View, revision: RevisionObject, service: ServiceObject): WrittenPlace[] {
+/** Whether a service has written to a place in a revision. If it had another name then, all services count. */
+export function isWrittenIn(
+  view: View,
+  revision: RevisionObject,
+  { service, place }: { readonly service: ServiceObject; readonly place: WrittenPlace },
+): boolean {
   const versions = versionsOf(view, revision);
   return Object.entries(versions)
     .filter(([name]) => name === service.name || !Object.hasOwn(versions, service.name))
-    .flatMap(([name, version]) => placesWritten(view, { ...service, ...version, name }));
+    .some(([name, version]) => touches(placesWritten(view, { ...service, ...version, name }), place));
 }

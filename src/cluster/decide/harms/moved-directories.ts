@@ -11,6 +11,7 @@ import {
   type WrittenPlace,
 } from '../locations/written-places.ts';
 import { isReady } from '../updates/readiness.ts';
+import { coveredData, filledTargets } from './covered-data.ts';
 import type { ComparedChange, Harm } from './change.ts';
 import { withPresentService } from './hidden-data.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
@@ -20,16 +21,10 @@ type DataDir = { readonly mount: string | null; readonly text: string };
 
 /**
  * Finds the running databases that would get other files without a switch between two volumes: by another directory in
- * their volume, or to or from an anonymous volume. A rollback spares them.
+ * their volume, or to or from an anonymous volume. A rollback spares them. Other services only get a warning.
  */
-export function movedDirectories({
-  view,
-  deployment,
-  present,
-  next,
-  isRollbackOf,
-  spared,
-}: ComparedChange): Harm[] {
+export function movedDirectories(change: ComparedChange): Harm[] {
+  const { view, deployment, present, next, isRollbackOf, spared } = change;
   const { project, options, images, imageCommands, disabledServices = [], restores } = deployment;
   return present.flatMap((service): Harm[] => {
     const { name } = service;
@@ -38,7 +33,8 @@ export function movedDirectories({
     const hasWorked =
       spared.includes(`services.${name}`) ||
       tasksOfService(view, service.id).some((task) => isReady(task, service));
-    if (before === null || !hasWorked) return [];
+    if (!hasWorked) return [];
+    if (before === null) return coveredData(change, service);
     const harm = { code: 'CLUSTER_DATA_HIDDEN', path: `services.${name}` } as const;
     const spec = next.get(name);
     if (spec === undefined) {
@@ -53,6 +49,7 @@ export function movedDirectories({
     const places = placesWrittenInFile(view, project, name);
     const after = dataDirOf({ ...facts, spec, imageCommand }, places);
     if (after === null || after.text === before.text) return [];
+    if (spec.image === service.spec.image && keepsAnonymousFiles(change, service)) return [];
     if (before.mount !== null && after.mount !== null && before.mount !== after.mount) return [];
     const message = `moving the database ${name} to ${after.text} hides the data in ${before.text}`;
     const keepsVolume = places.some((one) => one.source === before.mount);
@@ -67,15 +64,17 @@ export function movedDirectories({
 }
 
 /** Whether a server has its files in the anonymous volume of its image, and its next container would get them. */
-export function keepsAnonymousFiles(
-  { view, deployment, next }: ComparedChange,
-  service: ServiceObject,
-): boolean {
+export function keepsAnonymousFiles(change: ComparedChange, service: ServiceObject): boolean {
+  const { view, deployment, next } = change;
   const { project, options } = deployment;
   const [facts, spec] = [factsOf(view, service), next.get(service.name)];
   if (spec === undefined || options.renewAnonVolumes) return false;
   const before = dataDirOf(facts, placesWritten(view, service));
-  const after = dataDirOf({ ...facts, spec }, placesWrittenInFile(view, project, service.name));
+  const filled = filledTargets(change, service);
+  const places = placesWrittenInFile(view, project, service.name).filter(
+    (one) => !filled.includes(one.target),
+  );
+  const after = dataDirOf({ ...facts, spec }, places);
   const isInMemory = [service.spec, spec].some((one) => hasDataOnTmpfs({ ...facts, spec: one }));
   return before?.mount === null && before.text === after?.text && !isInMemory;
 }
@@ -96,7 +95,7 @@ function wayOn(
 }
 
 /** Finds a server's data directory. null: it is no server with lasting data, or its image doesn't declare one. */
-function dataDirOf(facts: ServiceFacts, places: readonly WrittenPlace[]): DataDir | null {
+export function dataDirOf(facts: ServiceFacts, places: readonly WrittenPlace[]): DataDir | null {
   const database = databaseOf(facts);
   const declared = facts.imageCommand?.volumes
     ?.map(cleanPath)

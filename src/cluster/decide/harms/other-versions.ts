@@ -10,7 +10,7 @@ import type { Service } from '../../../model/project.ts';
 import { allOf, servicesOfProject, type View } from '../../state/view.ts';
 import { placesWrittenInFile, placeText, type WrittenPlace } from '../locations/written-places.ts';
 import { problem } from '../stack-objects.ts';
-import { onlyWarns } from './compare.ts';
+import { onlyWarns } from './change.ts';
 
 /** A PostgreSQL that would open the files of a place for the first time. */
 export type NewServer = {

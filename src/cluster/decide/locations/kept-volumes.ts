@@ -17,7 +17,7 @@ export function isKeptVolume(view: View, volume: NodeVolume): boolean {
   if (slot !== undefined && allHolds(view).some((hold) => hold.slots.includes(slot))) return true;
   return (
     ownerOfAnonymous(view, volume) !== null ||
-    isOfDatabase(view, volume) ||
+    isOfProtectedService(view, volume) ||
     allOf(view, 'volume').some((one) => one.name === name && isKeptByName(view, one))
   );
 }
@@ -32,10 +32,12 @@ export function ownerOfAnonymous(view: View, { nodeId, slot }: NodeVolume): stri
   return record === undefined ? null : serviceLabel(view, record);
 }
 
-/** Whether a deployed database has had this anonymous volume. Its former mounts would attach it again. */
-function isOfDatabase(view: View, { slot }: NodeVolume): boolean {
+/** Whether a database, or a service with backups, has had this anonymous volume, and could mount it again. */
+function isOfProtectedService(view: View, { slot }: NodeVolume): boolean {
   const service = get(view, 'service', slot?.split('/')[0] ?? '');
-  const database = service && databaseOf(factsOf(view, service));
+  if (service === undefined) return false;
+  if (applicationScheduleOf(view, service.projectName) !== undefined) return true;
+  const database = databaseOf(factsOf(view, service));
   return database?.isServer === true && database.isCache !== true;
 }
 

@@ -3,11 +3,11 @@ import { cleanPath } from '../../../base/clean-path.ts';
 import { sharedLabel } from '../../../model/data/data-record.ts';
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 import type { ServiceVersion, VolumeObject } from '../../../model/objects.ts';
-import type { Extensions, Mount, Service } from '../../../model/project.ts';
+import type { Extensions, Mount, Project, Service } from '../../../model/project.ts';
 import type { TaskImage } from '../../../model/task-object.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
 import { isVolatile, projectDirsOf, readAlone } from '../../../model/data/mount-kinds.ts';
-import { get, type View } from '../../state/view.ts';
+import { allOf, get, type View } from '../../state/view.ts';
 
 /** Which mounts of a service can have data that only one node has. */
 
@@ -58,16 +58,38 @@ function hostPaths(mounts: readonly Mount[]): BoundPath[] {
  * of `volumes_from`, whose names only the node knows.
  */
 export function hasAnonymousVolumes(spec: Service, image: TaskImage | undefined): boolean {
-  if (writesBorrowedVolumes(spec)) return true;
-  const mounts = spec.volumes ?? [];
-  const writable = mounts.filter((one) => one.read_only !== true);
-  if (writable.some((one) => one.type === 'volume' && (one.source ?? '') === '')) return true;
-  if (image?.hasVolumes !== true) return false;
-  const inMemory = (spec.tmpfs ?? []).map((one) => one.split(':')[0] ?? '');
+  if (writesBorrowedVolumes(spec) || anonymousTargets(spec, image).length > 0) return true;
   // Older nodes don't report the targets.
-  if (image.volumes === undefined) return writable.length + inMemory.length === 0;
+  if (image?.hasVolumes !== true || image.volumes !== undefined) return false;
+  return (spec.volumes ?? []).every((one) => one.read_only === true) && (spec.tmpfs ?? []).length === 0;
+}
+
+/** Lists where a container has writable anonymous volumes: from the compose file, and from its image. */
+export function anonymousTargets(
+  { volumes: mounts = [], tmpfs = [] }: Pick<Service, 'volumes' | 'tmpfs'>,
+  image: Pick<TaskImage, 'volumes'> | undefined,
+): string[] {
+  const own = mounts.flatMap(({ type, source = '', target = '', read_only: isReadOnly }) =>
+    type === 'volume' && source === '' && isReadOnly !== true ? cleanPath(target) : [],
+  );
+  if (image?.volumes === undefined) return own;
+  const inMemory = tmpfs.map((one) => one.split(':')[0] ?? '');
   const covered = new Set([...mounts.map((one) => one.target ?? ''), ...inMemory].map(cleanPath));
-  return image.volumes.some((target) => !covered.has(cleanPath(`/${target}`)));
+  return [
+    ...own,
+    ...image.volumes.map((one) => cleanPath(`/${one}`)).filter((one) => !covered.has(one)),
+  ];
+}
+
+/** Whether a deployment would create the volume `key` as one empty directory, which can then be given files. */
+export function isNewLocalVolume(view: View, project: Project, key: string): boolean {
+  const {
+    name = `${project.name}_${key}`,
+    driver_opts: options,
+    external,
+  } = project.volumes?.[key] ?? {};
+  const isPlain = options === undefined && external !== true && !name.includes('{{');
+  return isPlain && !allOf(view, 'volume').some((one) => one.name === name);
 }
 
 /** Whether a container that mounts one of these paths sees files of the other. */

@@ -16,7 +16,10 @@ import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './resc
 import { recordedOwner } from '../../../model/access/ownership.ts';
 import { removalRecords } from '../../../model/removed-applications.ts';
 
-export type Dropping = Pick<DownOptions, 'projectName' | 'anonymousVolumes'>;
+export type Dropping = Pick<DownOptions, 'projectName' | 'anonymousVolumes'> & {
+  /** Nobody has asked for the removal, as when a push lacks a service. All anonymous volumes are then kept. */
+  readonly isImplicit?: boolean;
+};
 
 /** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
 export function isToSetAside(view: View, volume: VolumeObject): boolean {
@@ -88,10 +91,12 @@ export function replacedAfterDown(
     : { changes: replaced.map((one) => patch<'volume'>(one, { desired: 'removed' })), left: [] };
 }
 
-/** The slots of an application whose anonymous volumes have a backup schedule or a standby copy. */
-export function slotsToSetAside(view: View, projectName: string): Location[] {
+/** The slots of an application whose anonymous volumes are kept, for example for their backup schedule. */
+export function slotsToSetAside(view: View, { projectName, isImplicit = false }: Dropping): Location[] {
   const isAllKept =
-    applicationScheduleOf(view, projectName) !== undefined || isBeingRemoved(view, projectName);
+    isImplicit ||
+    applicationScheduleOf(view, projectName) !== undefined ||
+    isBeingRemoved(view, projectName);
   const copied = standbysOf(view).flatMap(({ record, group }) =>
     record.copy === undefined ? [] : group.slots,
   );
@@ -109,10 +114,11 @@ export function slotsToSetAside(view: View, projectName: string): Location[] {
  */
 export function withAnonymousSetAside(
   view: View,
-  { changes, projectName, anonymousVolumes = [] }: Dropping & { readonly changes: readonly Change[] },
+  dropping: Dropping & { readonly changes: readonly Change[] },
   ids: IdGenerator,
 ): { readonly changes: readonly Change[]; readonly kept: readonly VolumeObject[] } {
-  const slots = Map.groupBy(slotsToSetAside(view, projectName), (one) => one.source);
+  const { changes, projectName, anonymousVolumes = [] } = dropping;
+  const slots = Map.groupBy(slotsToSetAside(view, dropping), (one) => one.source);
   const renamed = allOf(view, 'volume').flatMap(({ labels }) =>
     copyLabels.createdMs in labels ? (labels[copyLabels.removedId] ?? []) : [],
   );

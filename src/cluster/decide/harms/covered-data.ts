@@ -1,0 +1,92 @@
+import { isWithin } from '../../../base/absolute-path.ts';
+import { cleanPath } from '../../../base/clean-path.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import { keepDataKey } from '../../../model/generated-keys.ts';
+import { supports } from '../../../model/node-version.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { Mount } from '../../../model/project.ts';
+import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
+import { isLeaving } from '../facts.ts';
+import { anonymousTargets, isNewLocalVolume } from '../locations/mounts.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import { placesWritten, placeText } from '../locations/written-places.ts';
+import { changeOf, type ComparedChange, type Harm, onlyWarns } from './change.ts';
+
+/** An added mount at a directory whose files are in another place so far. */
+type Cover = {
+  readonly mount: Mount;
+  readonly target: string;
+  /** That place; null for an anonymous volume. */
+  readonly source: string | null;
+};
+
+/**
+ * Lists the targets at which a new volume gets the files that it would otherwise hide. That needs one container and the
+ * same image, because a new image with a new volume is how people leave old files behind.
+ */
+export function filledTargets(change: ComparedChange, service: ServiceObject): string[] {
+  const { view, deployment, next } = change;
+  const spec = next.get(service.name);
+  if (spec === undefined || spec.image !== service.spec.image) return [];
+  if ((spec[keepDataKey] ?? !onlyWarns(deployment)) !== true) return [];
+  const [task, second] = tasksOfService(view, service.id).filter((one) => !isLeaving(one));
+  const node = get(view, 'node', task?.nodeId ?? '');
+  if (second !== undefined || node?.status !== 'ready' || !supports(node, 'comparedChanges')) return [];
+  return coversOf(change, service).flatMap((one) => (canBeFilled(change, one) ? one.target : []));
+}
+
+/** Maps the services of a deployment to their `filledTargets`, if they have any. */
+export function filledTargetsOf(view: View, deployment: PreparedDeployment): Map<string, string[]> {
+  const change = changeOf(view, deployment);
+  const all = change?.present.map((one) => [one.name, filledTargets(change, one)] as const);
+  return new Map(all?.filter(([, targets]) => targets.length > 0));
+}
+
+/** Warns of the added mounts that don't get the files which they hide. */
+export function coveredData(change: ComparedChange, service: ServiceObject): Harm[] {
+  return coversOf(change, service)
+    .filter(({ target }) => !filledTargets(change, service).includes(target))
+    .map(({ target, source }) => ({
+      code: 'CLUSTER_DATA_HIDDEN',
+      path: `services.${service.name}.volumes`,
+      message:
+        `the new mount at ${target} hides what service ${service.name} has there in ` +
+        (source === null ? 'an anonymous volume' : placeText({ source })),
+      hint: 'to use those files, deploy the former mounts',
+      isAllowed: true,
+    }));
+}
+
+function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover[] {
+  const hasSource = ({ type, source = '' }: Mount): boolean =>
+    ['volume', 'bind'].includes(type) && source !== '';
+  const targetOf = ({ target = '' }: Mount): string => cleanPath(target);
+  const [present = [], wanted = []] = [service.spec, next.get(service.name)].map((one) =>
+    one?.volumes?.filter(hasSource),
+  );
+  const added = wanted.filter((one) => !present.map(targetOf).includes(targetOf(one)));
+  if (added.length === 0) return [];
+  const anonymous = anonymousTargets(service.spec, factsOf(view, service).imageCommand);
+  // A place that the service gives up is a switch, which data-switches.ts finds.
+  const staying = placesWritten(view, service).filter((one) =>
+    wanted.map(targetOf).includes(one.target),
+  );
+  const places = [...anonymous.map((target) => ({ target, source: null })), ...staying].sort(
+    (a, b) => b.target.length - a.target.length,
+  );
+  return added.flatMap((mount) => {
+    const target = targetOf(mount);
+    const place = places.find((one) => isWithin(one.target, target));
+    // A path that is mounted further down is usually a file with settings.
+    if (place === undefined || (mount.type === 'bind' && place.target !== target)) return [];
+    return { mount, target, source: place.source };
+  });
+}
+
+/** Whether the files are in a plain volume, and the mount is a whole new one. */
+function canBeFilled({ view, deployment }: ComparedChange, { mount, source }: Cover): boolean {
+  if (mount.type !== 'volume' || mount.volume?.nocopy === true || mount.volume?.subpath) return false;
+  const former = allOf(view, 'volume').find((one) => one.name === source?.split('/')[0]);
+  const isPlain = source === null || (former !== undefined && Object.keys(former.options).length === 0);
+  return isPlain && isNewLocalVolume(view, deployment.project, mount.source ?? '');
+}

@@ -1,0 +1,89 @@
+import { isWithin } from '../../../base/absolute-path.ts';
+import { cleanPath } from '../../../base/clean-path.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { Mount } from '../../../model/project.ts';
+import { anonymousTargets, isProjectPath } from '../locations/mounts.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import { placeText, type WrittenPlace } from '../locations/written-places.ts';
+import type { ComparedChange, Harm } from './change.ts';
+import { isAbandoned, isWrittenIn, placesLeftBy, successorOf } from './data-switches.ts';
+import { dataDirOf } from './moved-directories.ts';
+
+/** A service stays, but would lose a mount that nobody else writes to, and get none in its place. */
+export type DroppedMount = {
+  readonly service: ServiceObject;
+  readonly from: WrittenPlace;
+  readonly mount: Mount;
+};
+
+/** Lists the dropped volumes and paths of the project. The files of databases are left to moved-directories.ts. */
+export function droppedMountsOf(change: ComparedChange): DroppedMount[] {
+  const { view, present, next } = change;
+  return present
+    .filter((one) => next.has(one.name))
+    .flatMap((service) =>
+      placesLeftBy(change, service).flatMap((from) => {
+        const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
+        const mount = service.spec.volumes?.find(isThere);
+        if (mount === undefined || next.get(service.name)?.volumes?.some(isThere) === true) return [];
+        const isOwn = mount.type === 'volume' || isProjectPath(view, service.projectName, from.source);
+        const isDropped = successorOf(change, service, from) === null && isAbandoned(change, from);
+        return isOwn && isDropped && dataDirOf(factsOf(view, service), [from])?.mount !== from.source
+          ? { service, from, mount }
+          : [];
+      }),
+    );
+}
+
+/** Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns. */
+export function droppedMounts(change: ComparedChange): Harm[] {
+  return droppedMountsOf(change).flatMap((dropped): Harm | [] => {
+    const { service, from } = dropped;
+    const path = `services.${service.name}.volumes`;
+    if (!change.spared.includes(path) && !hasData(change, dropped)) return [];
+    const message = `without its mount at ${from.target}, service ${service.name} lacks the data in ${placeText(from)}`;
+    const harm = { code: 'CLUSTER_DATA_HIDDEN', path, message } as const;
+    if (!change.isRollbackOf(path))
+      return { ...harm, hint: 'to use that data, deploy the mount again', isAllowed: true };
+    return {
+      ...harm,
+      hint: 'to remove the mount, deploy a compose file without it',
+      spare: (deployment) => withMount(change, deployment, dropped),
+    };
+  });
+}
+
+/** Whether the place has more than the image has put there: later files, or those of an anonymous volume. */
+function hasData(
+  { view, deployment, next, history }: ComparedChange,
+  { service, from }: DroppedMount,
+): boolean {
+  const writtenMs = deployment.harmFacts?.uses.get(from.source)?.writtenMs;
+  const first = history.findLast((revision) => isWrittenIn(view, revision, { service, place: from }));
+  if (writtenMs == null || first === undefined) return false;
+  const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);
+  return writtenMs > first.createdMs || anonymous.some((one) => isWithin(one, from.target));
+}
+
+function withMount(
+  { history }: ComparedChange,
+  deployment: PreparedDeployment,
+  { service: { name }, mount }: DroppedMount,
+): PreparedDeployment {
+  const { project, versions } = deployment;
+  const spec = project.services[name];
+  // The whole service may have been spared already.
+  if (spec === undefined || versions?.[name] !== undefined) return deployment;
+  const { [name]: _outdated, ...serviceHashes } = deployment.serviceHashes;
+  const declared = Object.entries(history[0]?.volumes ?? {}).filter(([key]) => key === mount.source);
+  return {
+    ...deployment,
+    serviceHashes,
+    project: {
+      ...project,
+      services: { ...project.services, [name]: { ...spec, volumes: [...(spec.volumes ?? []), mount] } },
+      volumes: { ...project.volumes, ...Object.fromEntries(declared) },
+    },
+  };
+}

@@ -1,0 +1,60 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { laptopOf } from './laptop.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+// A service that is no database keeps its uploads while its mounts change. The tests build on each other.
+let world: World, site;
+useWorld((made) => void (world = made), 180_000);
+
+const fileOf = (version: number, { name = 'web', mounts = [] } = {}) => ({
+  'compose.yaml': `services:
+  ${name}: {build: web, stop_signal: KILL, environment: {V: '${version}\${MORE:-}'}, volumes: [${mounts.join()}]}
+volumes: {${mounts.map((one) => `${one.split(':')[0]}: {}`).join()}}`,
+});
+const inside = async (script: string, name = 'web') =>
+  (await world.ok(['compose', '-p', 'site', 'exec', '-T', name, 'sh', '-c', script])).stdout.trim();
+
+beforeAll(async () => {
+  const Dockerfile = 'FROM busybox\nVOLUME /html\nCMD ["sleep", "1d"]';
+  site = laptopOf(world, 'site', { ...fileOf(1, { name: 'old' }), 'web/Dockerfile': Dockerfile });
+  await site.ok('deploy');
+  await inside('mkdir /html/uploads; chown 33 /html/uploads; touch /html/uploads/a', 'old');
+}, 120_000);
+afterAll(() => world.run('compose -p site down -v -t 0'.split(' ')));
+
+test('a renamed service gets its anonymous volume back by the hint, also after a prune', async () => {
+  site.write(fileOf(1));
+  const [hint] = /volume put-back [\w.-]+/.exec(await site.ok('deploy'));
+  await world.ok(['volume', 'prune', '-f']);
+  await site.ok(hint);
+  expect(await inside('ls /html/uploads')).toBe('a');
+});
+
+test('a named volume gets the files of the anonymous one', async () => {
+  site.write(fileOf(2, { mounts: ['html:/html', 'media:/media'] }));
+  expect(await site.ok('deploy')).not.toContain('hides');
+  await world.ok(['volume', 'prune', '-f']);
+  expect(await inside('ls /html/uploads')).toBe('a');
+});
+
+test('a rollback gives the former code both mounts, and a new variable keeps them', async () => {
+  await inside('touch /media/b');
+  await site.ok('rollback -p site');
+  expect(await inside('echo $V /html/uploads/* /media/*')).toBe('1 /html/uploads/a /media/b');
+  await site.ok('env set -p site MORE=x');
+  await site.ok('env apply -p site');
+  expect(await inside('echo $V /html/uploads/* /media/*')).toBe('1x /html/uploads/a /media/b');
+});
+
+test('a deployment without a mount says what it leaves behind', async () => {
+  site.write(fileOf(3, { mounts: ['html:/html'] }));
+  expect(await site.ok('deploy')).toContain('lacks the data in volume site_media');
+});
+
+test('`volume add` inside a volume takes the files and their owner along', async () => {
+  await site.ok('volume add /html/uploads -p site --service web');
+  expect(await inside('cd /html/uploads; echo * $(stat -c %u .) $(grep -c uploads /proc/mounts)')).toBe(
+    'a 33 1',
+  );
+});
