@@ -33,7 +33,7 @@ import { routedServiceOf, routedServices } from '../cluster/view/ingress.ts';
 import { isFinished, runRecords } from '../model/git.ts';
 import type { ClusterProblem } from '../model/problems/problem.ts';
 import type { RouteHistory } from '../model/problems/route-history.ts';
-import { awaitsSettings, type Release } from '../model/revisions/release.ts';
+import { asTried, awaitsSettings, type Release } from '../model/revisions/release.ts';
 import { beginningOf, type OutsideDatabase, type Trial } from '../model/revisions/trial.ts';
 import { evidenceLines, type TaskEvidence } from '../model/service-update.ts';
 import type { TaskObject } from '../model/task-object.ts';
@@ -77,7 +77,12 @@ export function trialWatcher(parts: TrialParts): Controller<Work> {
     due: (view) =>
       allOf(view, 'project').flatMap(({ name: projectName, release }) =>
         release !== undefined && (release.trial !== undefined || awaitsSettings(release))
-          ? { key: projectName, basis: `${release.id} ${release.state}`, projectName, release }
+          ? {
+              key: projectName,
+              basis: `${release.id} ${release.state}`,
+              projectName,
+              release: asTried(release),
+            }
           : [],
       ),
     run: async (work, signal) => {
@@ -146,7 +151,7 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
       signal,
     );
   }
-  // A server that exits with 0 counts as completed, so no problem names it.
+  // A server that exits with 0 counts as completed, so the service itself has no problem.
   for (const service of routedOnTrial(view, running)) {
     const evidence = evidenceOfExit(containersOf(view, service), period);
     if (evidence !== null)

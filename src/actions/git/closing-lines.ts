@@ -10,13 +10,14 @@ export function closingOf(
   project: string,
   release: Release,
 ): { readonly lines: readonly string[]; readonly message?: string } {
-  const { isUnchanged, trial } = release;
+  const { isUnchanged, trial, tried } = release;
   const lines = failedRetries(view, project, release).map((one) => `warning: ${one.message}`);
   const down = servicesDownAfter(view, project, release);
   if (down.length > 0) lines.push(`warning: ${downText(down)}; to see why: flotilla status ${project}`);
   if (isUnchanged === true)
     lines.push('Nothing has changed: the services have these images, files and settings already');
-  if (trial !== undefined)
+  if (tried !== undefined) lines.push('The trial of this version goes on');
+  else if (trial !== undefined)
     lines.push(
       `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if its containers keep crashing or ` +
         'stay unhealthy, this version is taken back where its data allows that',

@@ -6,7 +6,8 @@ import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { slotMs } from '../../model/problems/route-history.ts';
 import { trialMsMax } from '../../model/revisions/trial.ts';
 import { changedSince } from '../decide/releases/begin-release.ts';
-import { lastFailureOf } from '../decide/releases/release-outcome.ts';
+import { lastFailureOf, releaseOf } from '../decide/releases/release-outcome.ts';
+import { runningTrial } from '../decide/releases/running-trial.ts';
 import { deployedMsOf, presentRevision } from '../decide/revisions.ts';
 import { undoAction } from '../decide/revisions/code-and-settings.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
@@ -41,12 +42,14 @@ export function withRevision({ view, nowMs }: Facts, problem: ClusterProblem): C
     return { ...problem, causedBy: idOf({ subject, kind: 'release-failed' }) };
   }
   const [newest, ...earlier] = revisionsOfProject(view, projectName);
-  const previous = earlier.find((one) => resultOf(one) === 'succeeded');
+  // The newest revision may only repeat the one that has begun the trial.
+  const tried = releaseOf(view, projectName)?.tried && runningTrial(view, projectName, nowMs);
+  const previous = tried?.previous ?? earlier.find((one) => resultOf(one) === 'succeeded');
   const service = servicesOfProject(view, projectName).find((one) => one.name === serviceName);
   if (newest === undefined || previous === undefined || service === undefined) return problem;
   const afterMs = resultOf(newest) === 'running' ? 0 : sinceMs - newest.updatedMs;
   const isSuspect =
-    sinceMs > deployedMsOf(newest) - slackMs &&
+    sinceMs > (tried?.release.startedMs ?? deployedMsOf(newest)) - slackMs &&
     afterMs < trialMsMax &&
     newest.deployment?.restores === undefined &&
     newest.deployment?.failingBefore?.includes(service.name) !== true &&

@@ -30,6 +30,11 @@ export type Release = {
   /** Whether it waits for a container with a long grace period to stop, and when that has last begun or ended. */
   readonly slowStop?: { readonly isUnderWay: boolean; readonly changedMs: number };
   readonly trial?: Trial;
+  /** It has changed nothing, and continues the trial of an earlier release, which had these fields. */
+  readonly tried?: Pick<
+    Release,
+    'startedMs' | 'previousId' | 'previousScale' | 'services' | 'fromRevision'
+  >;
   readonly failure?: ReleaseFailure;
   /** The failed trial whose return it completes: see `awaitsSettings`. */
   readonly completes?: ReleaseFailure;
@@ -66,6 +71,11 @@ export type FailedTrial = {
   /** The one-off that has run with the bad version. No return undoes its work. */
   readonly migration?: string;
 };
+
+/** Returns a release as its trial sees it: it has begun when the version on trial was deployed. */
+export function asTried(release: Release): Release {
+  return { ...release, ...release.tried };
+}
 
 /** Whether the services of a failed trial have returned to the former code, but still lack the present settings. */
 export function awaitsSettings({ state, failure }: Release): boolean {

@@ -29,11 +29,13 @@ test('`deploy` builds and runs each version', async () => {
   await expect.poll(served).toBe('two');
 });
 
-test('a version that crashes after its deployment is taken back', async () => {
+test('a version that crashes after its deployment is taken back, also after a deployment that changes nothing', async () => {
   const crashAtOrder = 'httpd -h /www; until wget -qO- db/order; do sleep 0.2; done; exit 3';
   laptop.write(imageOf('three', crashAtOrder));
   expect(await laptop.ok('deploy')).toContain('On trial');
   await expect.poll(served).toBe('three');
+  laptop.write({ README: 'Shop' });
+  expect(await laptop.ok('deploy')).toContain('The trial of this version goes on');
   await world.ok(['exec', 'shop-db-1', 'sh', '-c', 'echo teapot >/data/order']);
   await expect.poll(served, patiently).toBe('two');
   await expect

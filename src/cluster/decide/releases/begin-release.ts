@@ -15,6 +15,7 @@ import { hasFailed, isSameContent, noteFailure, presentRevision, versionsOf } fr
 import { isCrashing } from '../../../model/problems/crashing.ts';
 import { reasonOfWait } from '../updates/waiting-update.ts';
 import { differenceOf } from '../revisions/code-and-settings.ts';
+import { runningTrial } from './running-trial.ts';
 import { hasCrashed } from './crashed-services.ts';
 
 type Decided = { readonly changes: readonly Change[]; readonly services: readonly string[] };
@@ -126,6 +127,7 @@ function newRelease(
     startedMs: 0,
     ...(releaseMsMax === undefined ? {} : { timeoutMs: releaseMsMax }),
     ...(hasTrial && { trial: { durationMs: trialMs } }),
+    ...(isUnchanged && trialMs > 0 && continuedTrial(view, projectName)),
     ...(unfinished !== undefined && unfinished.returnedTo === restores && { completes: unfinished }),
     revisionId: next.revision.id,
     previousId: previous?.id ?? null,
@@ -135,6 +137,17 @@ function newRelease(
     ...(isUnchanged && { isUnchanged }),
     fromRevision: view.revision,
     updating: existing.filter((one) => one.update?.state === 'updating').map((one) => one.name),
+  };
+}
+
+/** Takes over the running trial, so that a push which changes no service doesn't end it. */
+function continuedTrial(view: View, projectName: string): Pick<Release, 'trial' | 'tried'> {
+  const running = runningTrial(view, projectName, view.timeMs);
+  if (running === null) return {};
+  const { startedMs, previousId, previousScale, services, fromRevision } = running.release;
+  return {
+    trial: running.trial,
+    tried: { startedMs, previousId, previousScale, services, fromRevision },
   };
 }
 

@@ -1,6 +1,6 @@
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
-import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
+import { asTried, type Release, type ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
@@ -30,7 +30,7 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
   const project = get(view, 'project', projectName);
   const { trial } = failing;
   if (project?.release?.state !== (trial === undefined ? 'open' : 'succeeded')) return [];
-  const { trial: _, ...release } = project.release;
+  const { trial: _, ...release } = trial === undefined ? project.release : asTried(project.release);
   // Somebody may have scaled a service during the trial.
   const previousScale = { ...release.previousScale, ...(trial && scaleByHand(view, projectName)) };
   const previous = get(view, 'revision', release.previousId ?? '');

@@ -1,5 +1,5 @@
 import type { RevisionObject } from '../../../model/objects.ts';
-import type { Release } from '../../../model/revisions/release.ts';
+import { asTried, type Release } from '../../../model/revisions/release.ts';
 import type { Trial } from '../../../model/revisions/trial.ts';
 import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { presentRevision } from '../revisions.ts';
@@ -13,7 +13,8 @@ export type RunningTrial = {
 
 /** The trial of an application's succeeded release; null once its time is over, or anything else has been deployed. */
 export function runningTrial(view: View, projectName: string, nowMs: number): RunningTrial | null {
-  const release = get(view, 'project', projectName)?.release;
+  const stored = get(view, 'project', projectName)?.release;
+  const release = stored && asTried(stored);
   const trial = release?.trial;
   if (release?.state !== 'succeeded' || trial === undefined || (trial.endsMs ?? 0) <= nowMs) return null;
   const [revision] = revisionsOfProject(view, projectName);

@@ -90,7 +90,7 @@ export function stepRelease(
     const { trial } = release;
     return note({
       state: 'succeeded',
-      ...(trial && { trial: { ...trial, endsMs: nowMs + trial.durationMs } }),
+      ...(trial && { trial: { ...trial, endsMs: trial.endsMs ?? nowMs + trial.durationMs } }),
     });
   }
   const stoppedByMs = slowStopsEndMs(graph);
