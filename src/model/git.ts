@@ -284,10 +284,9 @@ export function runAfterUpdate(
 ): Pick<GitRun, 'ref'> | { readonly reason: string } {
   if (isPaused) return { reason: 'the repository is paused' };
   if (change === 'source') return {};
-  const last = runs.find((one) =>
-    isOfRepository(one) ? one.state !== 'superseded' : one.state !== 'failed',
-  );
-  if (last?.upload !== undefined) return { reason: 'it would replace what `flotilla deploy` has sent' };
+  const last = runs.find((one) => isOfRepository(one) && one.state !== 'superseded');
+  if (hasUploadSinceLastPush(runs))
+    return { reason: 'it would replace what `flotilla deploy` has sent' };
   const needsRetry = last === undefined || (last.state === 'failed' && last.releaseId === undefined);
   if (change === 'triggers' || (change === 'credentials' && !needsRetry))
     return { reason: 'these settings do not change what is deployed' };
@@ -299,6 +298,20 @@ export function runAfterUpdate(
     deployed?.ref !== undefined &&
     (lastOfBranch(runs)?.tip ?? lastOfBranch(runs)?.commit) === deployed.tip;
   return isPinned ? { ref: deployed.commit } : {};
+}
+
+/** Whether an upload is the newest code. A run that has only found the branch's former commit again doesn't count. */
+function hasUploadSinceLastPush(runs: readonly GitRun[]): boolean {
+  const isRepetition = (run: GitRun, index: number): boolean =>
+    isFinished(run) &&
+    run.state !== 'deployed' &&
+    repeatedEnd(runs.slice(index + 1), run.commit ?? '') !== null;
+  const newest = runs.find((one, index) =>
+    isOfRepository(one)
+      ? !['superseded', 'unchanged'].includes(one.state) && !isRepetition(one, index)
+      : one.state !== 'failed',
+  );
+  return newest?.upload !== undefined;
 }
 
 /** For each step of a build. */

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { receiveUpload } from '../../../src/actions/git/uploads/receive-upload.ts';
 import { readCheckout } from '../../../src/deploy/upload/read-checkout.ts';
-import { requestAfterPoll, runAfterUpdate, withRequest } from '../../../src/model/git.ts';
+import { repeatedEnd, requestAfterPoll, runAfterUpdate, withRequest } from '../../../src/model/git.ts';
 import { changeBetween } from '../../../src/model/uploads.ts';
 import { cacheDirOf } from '../../../src/os/cache-dir.ts';
 import { packFiles } from '../../../src/os/paths/file-stream.ts';
@@ -226,6 +226,9 @@ test.for([{ state: 'deployed' }, { state: 'failed' }, { state: 'superseded', rel
     }
     expect(runs).toHaveLength(10);
     expect(runAfterUpdate(runs, { change: 'content', isPaused: false })).toHaveProperty('reason');
+    // As after `git resume`.
+    const repeated = [{ ...pushed, number: 17, ...repeatedEnd(runs, 'a') }, ...runs];
+    expect(runAfterUpdate(repeated, { change: 'content', isPaused: false })).toHaveProperty('reason');
     expect(requestAfterPoll(runs, 'c')).toEqual({ trigger: 'poll', commit: 'c' });
   },
 );
