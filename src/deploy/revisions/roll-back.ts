@@ -138,14 +138,25 @@ function withDotenvValues(
   return { ...revision, source: { ...source, files } };
 }
 
-/** Names the variables that go back, because they came from a shell or an env file. */
+/** Names the variables that came from a shell or an env file. They go back, unless they have been stored since. */
 async function* formerValues(job: RollbackJob, kept: Readonly<Record<string, string>>): Reporting {
   const { projectName, target, running, variables } = job;
   const present = valuesOfRevision(running, projectName, variables);
-  const names = [...valuesOfRevision(target, projectName, variables)].flatMap(([name, value]) =>
-    (present.get(name) ?? value) === value || Object.hasOwn(kept, name) || unnamed.includes(name)
-      ? []
-      : name,
+  const next = [...valuesOfRevision(target, projectName, variables)].filter(
+    ([name]) => !Object.hasOwn(kept, name) && !unnamed.includes(name),
+  );
+  const given = new Map(Object.entries(target.source?.given ?? {}));
+  const replaced = next.flatMap(([name, value]) => ((given.get(name) ?? value) === value ? [] : name));
+  if (replaced.length > 0)
+    yield {
+      kind: 'warning',
+      message:
+        `these variables were stored after revision ${target.number}, so they don't get its values back: ` +
+        `${replaced.sort().join(', ')} ` +
+        `(to restore those too: flotilla compose -p ${projectName} rollback ${target.number})`,
+    };
+  const names = next.flatMap(([name, value]) =>
+    (present.get(name) ?? value) === value || replaced.includes(name) ? [] : name,
   );
   if (names.length === 0) return;
   yield {
