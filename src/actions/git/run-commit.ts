@@ -1,5 +1,6 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
@@ -88,6 +89,7 @@ export class CommitRun {
   #isCancelling = false;
   #bases: BaseImages | undefined;
   #pulling: Pulling | undefined;
+  #undoSettings: RunFiles['undoSettings'];
 
   constructor(parts: RunParts, subject: Subject, term: AbortSignal) {
     const { project, run, source } = subject;
@@ -149,7 +151,7 @@ export class CommitRun {
     });
     if (this.#pulling !== undefined && ended.state === 'failed')
       await restoreTags(this.#parts, project, { ...this.#pulling, signal: this.#term });
-    await this.#endSettlement(ended);
+    await this.#takeBackOptions(ended);
     await this.#tidyImages();
     await this.#store({ ending: undefined, ...ended, ...closing, endedMs: clock.nowMs() });
     if (ended.state !== 'deployed' && ended.state !== 'failed') return;
@@ -183,6 +185,9 @@ export class CommitRun {
       using prepared = prepareSourceProcess();
       files = await getFiles(this.#parts, { places, checkout, log: this.log, signal });
       const { commit } = files;
+      // Until something works, each attempt adds to the options of the last one.
+      if (workingRevision(this.#parts.queries.view(), project) !== null)
+        this.#undoSettings = files.undoSettings;
       if (files.fetched !== undefined) await this.#store(files.fetched, files.knownHosts);
       this.#commit = commit;
       const repeated = deploysAgain(run, this.#runs(), commit)
@@ -345,17 +350,25 @@ export class CommitRun {
     return this.#releaseId;
   }
 
-  /** Takes the additions of a run that has not deployed them out of the override file. */
-  async #endSettlement({ state }: End): Promise<void> {
+  /** Undoes what a run has stored and not deployed: its additions to the override file, and an upload's options. */
+  async #takeBackOptions({ state }: End): Promise<void> {
     const { project } = this;
     const { queries, manager } = this.#parts;
     const made = settlementsOf(queries).get(project);
     // A later run has replaced the entry with its own.
     if (this.#runs().some((one) => one.number > this.number && one.state === 'running')) return;
     settlementsOf(queries).delete(project);
-    if (made === undefined || state === 'deployed') return;
-    if (!(await manager.records.edit((table) => undoSettlement(table, queries, { ...made, project }))))
-      return this.log.add('The override file keeps what --with and --volume have added');
+    if (state === 'deployed') return;
+    const isUndone =
+      made !== undefined &&
+      (await manager.records.edit((table) => undoSettlement(table, queries, { ...made, project })));
+    if (made !== undefined && !isUndone)
+      this.log.add('The override file keeps what --with and --volume have added');
+    if (this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
+      return this.log.add(
+        'The server forgets the new options of this command: give them again with the next one',
+      );
+    if (!isUndone) return;
     const subject = { owner: project, isUpload: !isOfRepository(this.#run()) };
     this.log.add(
       'The override file is as before, and the next run tries its additions again. To do without them: ' +

@@ -12,6 +12,7 @@ import type { KeptCheckout, Places } from './kept-checkout.ts';
 import type { RunLog } from './run-log.ts';
 import { awaitSender, receiveUpload } from './uploads/receive-upload.ts';
 import { senderKey, type Senders } from './uploads/senders.ts';
+import type { UndoSettings } from './uploads/upload-settings.ts';
 import type { RunInputs } from '../../model/run-inputs.ts';
 
 /** What a run knows once its files are in place. */
@@ -26,6 +27,7 @@ export type RunFiles = {
   readonly knownHosts?: string;
   /** From an upload. */
   readonly sizeBytes?: number;
+  readonly undoSettings?: UndoSettings | undefined;
   readonly inputs?: RunInputs | undefined;
   readonly logins?: readonly RegistryLogin[] | undefined;
 };
@@ -54,12 +56,12 @@ export async function getFiles(
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
-  await sender.storeSettings();
+  const undoSettings = await sender.storeSettings();
   if (upload.of !== 'directory')
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
     );
-  return { commit, isReusable: true, sizeBytes, logins, inputs, ignoredMounts };
+  return { commit, isReusable: true, sizeBytes, logins, inputs, ignoredMounts, undoSettings };
 }
 
 async function fromRepository(

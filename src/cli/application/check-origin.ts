@@ -26,16 +26,19 @@ type Comparison = {
 export async function checkOrigin(
   context: CliContext,
   target: Target,
-  { origin: known }: KnownCode,
+  { origin: known, options, nextDir }: KnownCode & { readonly nextDir: string | undefined },
 ): Promise<CodeOrigin | null> {
   if (known === undefined) return null;
   const found = await compare(context, target, known);
   if (found === null) return null;
   const { name } = target;
-  if (found.otherPlace !== null)
+  const otherPlace =
+    found.otherPlace ??
+    (isEmpty(known) ? null : await otherPartOf(context, target, { dir: options?.dir, nextDir }));
+  if (otherPlace !== null)
     throw new AppError({
       code: 'CLI_OTHER_APPLICATION',
-      message: `${name} was deployed from ${found.otherPlace}; nothing was changed`,
+      message: `${name} was deployed from ${otherPlace}; nothing was changed`,
       hint:
         `add -p with a new name for a second application, ` +
         `or -p ${name} to give this code the domains, variables and data of ${name}`,
@@ -83,8 +86,23 @@ async function compare(
   if (nameSource === 'link' && (server.source === 'link' || link?.server === server.name)) return same;
   if (relation === 'unknown') return { ...same, isInDoubt: true };
   return (await hasNeighbour(context, directory, own.dir, known.dir))
-    ? { ...same, otherPlace: `${known.dir}, another directory of this repository` }
+    ? { ...same, otherPlace: partText(known.dir) }
     : same;
+}
+
+/** Describes the application's `--dir`, if the command names another part of the monorepo; otherwise null. */
+async function otherPartOf(
+  context: CliContext,
+  { nameSource, directory }: Target,
+  { dir = '.', nextDir = '.' }: Readonly<Record<'dir' | 'nextDir', string | undefined>>,
+): Promise<string | null> {
+  if (nameSource === 'option' || [dir, nextDir].includes('.')) return null;
+  const isOther = await hasNeighbour(context, join(directory, nextDir), `${nextDir}/`, `${dir}/`);
+  return isOther ? partText(dir) : null;
+}
+
+function partText(dir: string | undefined): string {
+  return `${dir}, another directory of this repository`;
 }
 
 function isEmpty({ remotes, roots }: CodeOrigin): boolean {

@@ -174,6 +174,21 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     );
   });
 
+  test('--dir for another part needs -p, and the options of a failed deployment are forgotten', async () => {
+    write({
+      'parts/one/compose.yaml': compose('parts'),
+      'parts/two/compose.yaml': compose('parts', ', build: missing'),
+    });
+    await sh('parts', `${repository('parts')}; flotilla --context prod deploy --dir one`);
+    expect(await sh('parts', 'flotilla deploy --dir two', 1)).toContain('deployed from one');
+    for (const flags of ['--dir two', '--file two/compose.yaml']) {
+      expect(await sh('parts', `flotilla deploy -p parts ${flags}`, 1)).toContain(
+        'forgets the new options',
+      );
+      expect(await sh('parts', 'flotilla deploy')).toContain('Nothing has changed');
+    }
+  });
+
   test("a worktree's deployment to the laptop ends with the command for its repository's server", async () => {
     await sh(
       'store',

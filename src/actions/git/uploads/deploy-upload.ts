@@ -4,7 +4,6 @@ import { badRequest } from '../../../base/bad-request.ts';
 import { randomId } from '../../../base/ids.ts';
 import { isEveryAddress } from '../../../base/ports.ts';
 import { sha256Hex } from '../../../base/sha256.ts';
-import { shellWord } from '../../../base/shell-word.ts';
 import { unnamed } from '../../../model/access/audit.ts';
 import { commitLine, type GitRun, isFinished, runRecords, type RunRequest } from '../../../model/git.ts';
 import { clusterGap } from '../../../model/node-version.ts';
@@ -12,12 +11,12 @@ import { groupCount } from '../../../model/uploads.ts';
 import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import { EventQueue } from '../../event-queue.ts';
-import { editAppOptions } from '../../revisions/app-options.ts';
 import { urlsOfApplication } from '../previews/actions.ts';
-import { checkApplicationName, checkFiles, checkSettingsSize } from '../put-source.ts';
+import { checkApplicationName, checkFiles } from '../put-source.ts';
 import { readLog } from '../read-log.ts';
-import { requestRun, sourceRecords, uploadRecords, includedRecords } from '../records.ts';
+import { requestRun, uploadRecords } from '../records.ts';
 import { type Sender, senderKey } from './senders.ts';
+import { checkChoice, storeSettings } from './upload-settings.ts';
 import { usualTrialMs } from '../../../model/revisions/trial.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
 import { includedProblem, runInputsProblem } from '../../../model/run-inputs.ts';
@@ -115,48 +114,6 @@ function originOf({ id, body: { groups, head } }: Input): Omit<RunRequest, 'trig
     author: commitLine(author),
     upload: { id, tree, of: hasChanges ? 'changes' : 'commit' },
   };
-}
-
-/** Refuses other compose files or profiles than those of the application's repository. */
-function checkChoice({ queries }: ManagerContext, { project, body }: Input): void {
-  const repository = queries.record(sourceRecords, project)?.value ?? null;
-  const flags = { files: '--file', profiles: '--profile' } as const;
-  for (const key of ['files', 'profiles'] as const) {
-    const given = body[key];
-    if (repository === null || given === undefined) continue;
-    if (JSON.stringify(given) === JSON.stringify(repository.settings[key] ?? [])) continue;
-    const words = given.map((one) => `${flags[key]} ${shellWord(one)}`).join(' ');
-    throw badRequest(
-      `the repository of ${project} deploys other ${key}, so the next push would undo ${flags[key]}`,
-      `leave it out, or change it for both: flotilla git update ${project} ${words || `${flags[key]} ''`}`,
-    );
-  }
-}
-
-/** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
-async function storeSettings(context: ManagerContext, input: Input): Promise<void> {
-  const { records, queries } = context;
-  const { project, body } = input;
-  const { files, profiles, trialMs, options, included } = body;
-  if ((files ?? profiles ?? trialMs ?? options ?? included) === undefined) return;
-  const given = {
-    ...(files && { files }),
-    ...(profiles && { profiles }),
-    ...(trialMs !== undefined && { trialMs }),
-  };
-  await records.edit((table) => {
-    // The repository may have changed while the upload has waited.
-    checkChoice(context, input);
-    for (const sources of [uploadRecords, sourceRecords]) {
-      const present = table.get(sources, project);
-      if (present === null) continue;
-      const source = { ...present, settings: { ...present.settings, ...given } };
-      checkSettingsSize(source);
-      table.put(sources, project, source);
-    }
-    if (included !== undefined) table.put(includedRecords, project, included);
-    editAppOptions(table, queries, { project, options });
-  });
 }
 
 function endOf(context: ManagerContext, project: string, run: GitRun): UploadEvent {

@@ -1,11 +1,12 @@
 import type { UploadEvent, UploadRequest } from '../../../api/uploads.ts';
+import type { UndoSettings } from './upload-settings.ts';
 
 /** A `flotilla deploy` that is connected to this leader. */
 export type Sender = {
   readonly request: UploadRequest;
   readonly tell: (event: UploadEvent) => Promise<void>;
   /** Stores the options of the upload. Its run calls this once the files have arrived, so no earlier run gets them. */
-  readonly storeSettings: () => Promise<void>;
+  readonly storeSettings: () => Promise<UndoSettings | undefined>;
   /** Aborted when the connection ends. */
   readonly signal: AbortSignal;
   /** Hands the files to the run, and resolves when that has read them or given up. Only set while the run waits. */

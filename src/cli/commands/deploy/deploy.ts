@@ -107,7 +107,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     options: mergedAppOptions(known.options ?? {}, given.options ?? {}),
   };
   await checkName(context, checkout, code);
-  const origin = await checkOrigin(context, checkout, known);
+  const origin = await checkOrigin(context, checkout, { ...known, nextDir: code.options.dir });
   noteOptions(context, project, code);
   checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();

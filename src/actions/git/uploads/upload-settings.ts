@@ -1,0 +1,82 @@
+import type { UploadRequest } from '../../../api/uploads.ts';
+import { badRequest } from '../../../base/bad-request.ts';
+import { isEqual } from '../../../base/record.ts';
+import { shellWord } from '../../../base/shell-word.ts';
+import type { RecordTable } from '../../../manager/records.ts';
+import type { Collection } from '../../../model/record.ts';
+import type { ManagerContext } from '../../context.ts';
+import { editAppOptions } from '../../revisions/app-options.ts';
+import { checkSettingsSize } from '../put-source.ts';
+import { includedRecords, sourceRecords, uploadRecords } from '../records.ts';
+
+type Input = { readonly project: string; readonly body: UploadRequest };
+
+/** Puts back the options that an upload has replaced, unless they have changed since. false: it has changed nothing. */
+export type UndoSettings = (table: RecordTable) => boolean;
+
+/** Refuses other compose files or profiles than those of the application's repository. */
+export function checkChoice({ queries }: ManagerContext, { project, body }: Input): void {
+  const repository = queries.record(sourceRecords, project)?.value ?? null;
+  const flags = { files: '--file', profiles: '--profile' } as const;
+  for (const key of ['files', 'profiles'] as const) {
+    const given = body[key];
+    if (repository === null || given === undefined) continue;
+    if (JSON.stringify(given) === JSON.stringify(repository.settings[key] ?? [])) continue;
+    const words = given.map((one) => `${flags[key]} ${shellWord(one)}`).join(' ');
+    throw badRequest(
+      `the repository of ${project} deploys other ${key}, so the next push would undo ${flags[key]}`,
+      `leave it out, or change it for both: flotilla git update ${project} ${words || `${flags[key]} ''`}`,
+    );
+  }
+}
+
+/** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
+export async function storeSettings(
+  context: ManagerContext,
+  input: Input,
+): Promise<UndoSettings | undefined> {
+  const { records, queries } = context;
+  const { project, body } = input;
+  const { files, profiles, trialMs, options, included } = body;
+  if ((files ?? profiles ?? trialMs ?? options ?? included) === undefined) return undefined;
+  const given = {
+    ...(files && { files }),
+    ...(profiles && { profiles }),
+    ...(trialMs !== undefined && { trialMs }),
+  };
+  return records.edit((plain) => {
+    // The repository may have changed while the upload has waited.
+    checkChoice(context, input);
+    const { table, undo } = undoable(plain);
+    for (const sources of [uploadRecords, sourceRecords]) {
+      const present = table.get(sources, project);
+      if (present === null) continue;
+      const source = { ...present, settings: { ...present.settings, ...given } };
+      checkSettingsSize(source);
+      table.put(sources, project, source);
+    }
+    if (included !== undefined) table.put(includedRecords, project, included);
+    editAppOptions(table, queries, { project, options });
+    return undo;
+  });
+}
+
+/** Wraps a table, so that a later edit can undo what is written to it. */
+function undoable(plain: RecordTable): { readonly table: RecordTable; readonly undo: UndoSettings } {
+  const steps: UndoSettings[] = [];
+  const write = <Value>(of: Collection<Value>, key: string, after: Value | null): void => {
+    const set = (table: RecordTable, value: Value | null): void =>
+      value === null ? table.remove(of, key) : table.put(of, key, value);
+    const before = plain.get(of, key);
+    set(plain, after);
+    steps.push((later) => {
+      const isDue = !isEqual(before, after) && isEqual(later.get(of, key), after);
+      if (isDue) set(later, before);
+      return isDue;
+    });
+  };
+  return {
+    table: { get: plain.get, put: write, remove: (of, key) => write(of, key, null) },
+    undo: (later) => steps.map((step) => step(later)).includes(true),
+  };
+}
