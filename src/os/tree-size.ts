@@ -3,6 +3,7 @@ import { keptEntriesGlob } from './paths/staging-names.ts';
 
 /** The maximum number of paths in one command line. */
 const batchSize = 200;
+const redisLog = /\.(\d{1,12})\.incr\.aof$/;
 
 /**
  * The size of the files in each directory tree; missing trees are omitted. Hard links count once, holes in files
@@ -16,7 +17,8 @@ export async function treeSizes(dirs: readonly string[]): Promise<ReadonlyMap<st
 export type TreeSize = {
   sizeBytes: number;
   fileCount: number;
-  modified?: { oldestMs: number; newestMs: number };
+  /** `logNumber`: the highest number in the names of Redis's logs. */
+  modified?: { oldestMs: number; newestMs: number; logNumber?: number };
 };
 
 /**
@@ -52,7 +54,7 @@ async function addSizes(
 ): Promise<void> {
   // NOTE: only a starting point can be called `.`, whatever names a container gives to its files.
   const start = ['(', '-name', '.', '-printf', String.raw`%H\0`, ')'];
-  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %D:%i %T@\0`];
+  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %D:%i %T@ %f\0`];
   const child = startChild(
     ['find', ...dirs.map((dir) => `${dir}/.`), ...scope, ...start, '-o', ...file],
     { stdio: ['ignore', 'pipe', 'ignore'], ...(signal && { signal }) },
@@ -77,7 +79,12 @@ async function addSizes(
       tree.fileCount += 1;
       const ms = Math.floor(Number(seconds) * 1000);
       const { oldestMs = ms, newestMs = ms } = tree.modified ?? {};
-      tree.modified = { oldestMs: Math.min(oldestMs, ms), newestMs: Math.max(newestMs, ms) };
+      const logNumber = Math.max(tree.modified?.logNumber ?? 0, Number(redisLog.exec(record)?.[1] ?? 0));
+      tree.modified = {
+        oldestMs: Math.min(oldestMs, ms),
+        newestMs: Math.max(newestMs, ms),
+        ...(logNumber > 0 && { logNumber }),
+      };
     }
   }
   await child.ended.catch((error: unknown) => {

@@ -147,11 +147,11 @@ export async function tidySeries(
 
 /** What the tags of a snapshot say about its content. */
 export function contentOf(snapshot: Snapshot): Pick<SizedPart, 'isDump' | 'fileCount' | 'modified'> {
-  const [fileCount = 0, oldestMs = 0, newestMs] =
+  const [fileCount = 0, oldestMs = 0, newestMs, logNumber] =
     factOf(snapshot, 'times')?.split(':').map(Number) ?? [];
   return {
     isDump: snapshot.tags.includes('dump'),
-    ...(newestMs !== undefined && { fileCount, modified: { oldestMs, newestMs } }),
+    ...(newestMs !== undefined && { fileCount, modified: { oldestMs, newestMs, logNumber } }),
   };
 }
 

@@ -51,7 +51,9 @@ export async function saveFiles(
       const entry = { dir: dirname(paths[index] ?? ''), name: basename(paths[index] ?? '') };
       const volume = source.place.kind === 'volume' ? source.place.name : undefined;
       const { fileCount, modified } = sizes.get(path) ?? {};
-      const times = modified && `${fileCount}:${modified.oldestMs}:${modified.newestMs}`;
+      const times =
+        modified &&
+        [fileCount, modified.oldestMs, modified.newestMs, modified.logNumber ?? []].flat().join(':');
       const own = [...tags, ...tagsOf({ volume, origin: source.origin, times }), 'files'];
       const { id, sizeBytes } = await backUp({ ...repository, signal }, entry, own);
       saved.push({ ...source, snapshot: id, sizeBytes });

@@ -1,5 +1,5 @@
 import { humanSize } from '../../base/units.ts';
-import { type DataSize, hasStartedOver, isEmptied } from '../data/data-loss.ts';
+import { type DataSize, hasStartedOver, isCompacted, isEmptied } from '../data/data-loss.ts';
 import type { SuspectedLoss } from './records.ts';
 import { keepAll } from '../schedules/schedules.ts';
 
@@ -206,6 +206,8 @@ function lossOf(
   const partIn = (backup: SizedBackup | undefined): SizedPart =>
     (backup && samePartIn(backup, part)) ?? part;
   const now = partIn(newest);
+  // A dump is much smaller than the files of the same rows.
+  if (Boolean(part.isDump) !== Boolean(now.isDump) || isCompacted(part, now)) return null;
   const hasShrunk =
     part.sizeBytes > smallPartBytes || part.isDump === true
       ? isHalved(part, now)

@@ -1,7 +1,7 @@
 import { number, object, optional, type ValueOf } from '../../base/shape.ts';
 
-/** When the oldest and the newest file were last changed. */
-export const fileTimes = object({ oldestMs: number, newestMs: number });
+/** When the oldest and the newest file were last changed. `logNumber`: see `isCompacted`. */
+export const fileTimes = object({ oldestMs: number, newestMs: number, logNumber: optional(number) });
 
 /** How much data there is. Backups and nodes before 0.4.0 don't count files. */
 export type DataSize = ValueOf<typeof dataSize>;
@@ -23,10 +23,18 @@ const atOnceMsMax = 5_000;
 export function isEmptied(before: DataSize, now: DataSize): boolean {
   const isGone = (had = 0, left = had): boolean => had > 0 && left * 10 <= had;
   return (
-    isGone(before.sizeBytes, now.sizeBytes) ||
+    (isGone(before.sizeBytes, now.sizeBytes) && !isCompacted(before, now)) ||
     isGone(before.fileCount, now.fileCount) ||
     hasStartedOver(before, now)
   );
+}
+
+/**
+ * Whether Redis has rewritten its log in between, which shrinks its files without a loss. The name of the log has a
+ * number that each rewrite raises, and that begins at 1 in an empty directory.
+ */
+export function isCompacted(before: DataSize, now: DataSize): boolean {
+  return (now.modified?.logNumber ?? 0) > (before.modified?.logNumber ?? Infinity);
 }
 
 /** A database fills an emptied volume at once, so the only sign of the loss is that no former file is left. */
