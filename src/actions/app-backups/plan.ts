@@ -106,7 +106,7 @@ export function reportPlan(
     );
   if (isDataOnly === true) return;
   if (overrideChange !== undefined)
-    say('Override file', "gets the backup's version and volume of the added database");
+    say('Override file', "gets the backup's added database, with its version and volume");
   const stored = variablesOf(queries, { project: project.name });
   for (const [set, all] of Object.entries(backup.variables)) {
     const names = Object.keys(all).map((name) =>

@@ -21,11 +21,8 @@ export function withoutDatabase(text: string, kind: DatabaseKind): string | null
   if (document.errors.length > 0 || !isMap(services) || !databasesIn(text).includes(kind)) return null;
   const { service, volume } = databaseNames[kind];
   for (const name of services.items.map(({ key }) => (isScalar(key) ? key.value : key))) {
-    const variables = services.getIn([name, 'environment']);
-    const addresses = isMap(variables)
-      ? variables.items.filter(({ value }) => String(value).includes(`@${service}:`))
-      : [];
-    for (const { key } of addresses) prune(document, ['services', name, 'environment', key]);
+    for (const [key] of addressesOf(document, { client: String(name), service }))
+      prune(document, ['services', name, 'environment', key]);
     const needed = services.getIn([name, 'depends_on']);
     const key = isSeq(needed)
       ? needed.items.findIndex((one) => isScalar(one) && one.value === service)
@@ -35,6 +32,42 @@ export function withoutDatabase(text: string, kind: DatabaseKind): string | null
   prune(document, ['services', service]);
   prune(document, ['volumes', volume]);
   return textOf(document);
+}
+
+/** Lists the variables in which a client has the URL of a database. */
+function addressesOf(
+  document: Document,
+  { client, service }: Readonly<Record<'client' | 'service', string>>,
+): [name: string, url: unknown][] {
+  const variables = valueAt(document, ['services', client, 'environment']);
+  return Object.entries(isRecord(variables) ? variables : {}).filter(
+    ([, value]) => typeof value === 'string' && value.includes(`@${service}:`),
+  );
+}
+
+/** Brings back the databases that only `former` has, in place of those that have taken their names. */
+export function withRemovedDatabases(text: string, former: string): string {
+  const model = editableDocument(former);
+  return databasesIn(former).reduce((present, kind) => {
+    const { service, volume } = databaseNames[kind];
+    const rival = databasesIn(present).find(
+      (one) => one !== kind && databaseNames[one].service === service,
+    );
+    const rest = (rival && withoutDatabase(present, rival)) ?? present;
+    const document = editableDocument(rest);
+    if (document.hasIn(['services', service])) return present;
+    const copy = (...path: string[]): Edit[] =>
+      model.hasIn(path) && !document.hasIn(path) && !isSeq(document.getIn(path.slice(0, -1)))
+        ? [{ path, value: valueAt(model, path) }]
+        : [];
+    const ofClients = Object.keys(valueAt(model, ['services']) ?? {}).flatMap((client) => [
+      ...addressesOf(model, { client, service })
+        .filter(([name]) => variableOf(document, ['services', client], name) === undefined)
+        .map((one) => variableEdit(document, ['services', client], one)),
+      ...copy('services', client, 'depends_on', service),
+    ]);
+    return edited(rest, [...copy('services', service), ...copy('volumes', volume), ...ofClients]);
+  }, text);
 }
 
 /** Gives each database that both texts have the image and the data directory that it has in `former`. */

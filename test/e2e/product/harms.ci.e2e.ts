@@ -113,6 +113,14 @@ test('an override file without the added database says how to get it back', asyn
   expect(await rows()).toBe('5');
 }, 120_000);
 
+test('the next deployment keeps a removed database that a restore has brought back', async () => {
+  await ok('compose -p shop backup');
+  await ok('database rm postgres -p shop');
+  await ok('backup restore -p shop');
+  await shop.ok('deploy');
+  expect(await rows()).toBe('5');
+}, 180_000);
+
 test('a service of the repository does not become the added database', async () => {
   shop.write({
     Dockerfile: 'FROM busybox',
