@@ -1,9 +1,11 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { isWithin, relativePath } from '../../base/absolute-path.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
 import { filledPathOf } from '../../model/data/file-keys.ts';
 import { ignoredPaths } from '../../os/paths/checkout-files.ts';
+import { FilledPath } from '../../os/paths/filled-path.ts';
 import { includedRecords } from './records.ts';
 import type { GitRun } from '../../model/git.ts';
 import type { Context, ManagerParts } from '../context.ts';
@@ -56,12 +58,26 @@ export async function getFiles(
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
+  if (sender.request.included === undefined) requireIncluded(parts, places);
   const undoSettings = await sender.storeSettings();
   if (upload.of !== 'directory')
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
     );
   return { commit, isReusable: true, sizeBytes, logins, inputs, ignoredMounts, undoSettings };
+}
+
+/** Refuses an upload without the paths of `--include`, as a command of 0.6.0 sends it. Errors: DAEMON_BAD_REQUEST. */
+function requireIncluded({ queries }: Context, { project, dir }: Places): void {
+  const files = new FilledPath(dir);
+  const missing = queries
+    .record(includedRecords, project)
+    ?.value.find((one) => files.entry(one) === null);
+  if (missing !== undefined)
+    throw badRequest(
+      `${project} is deployed with --include ${missing}, but this command has not sent that path`,
+      'install the present version of flotilla on your machine, and deploy again',
+    );
 }
 
 async function fromRepository(

@@ -155,6 +155,13 @@ test('a rollback skips the same code, although its file has been generated again
   expect(await inService('news', 'web', 'cat /page')).toBe('good');
 });
 
+test('the former command does not deploy without the files of --include', slow, async () => {
+  writeFiles(laptop, { 'news-code/.gitignore': 'dist', 'news-code/dist/app.js': 'built' });
+  await inCheckout('news', 'deploy --include dist');
+  await expect(inCheckout('news', 'deploy', lab.program)).rejects.toThrow('has not sent that path');
+  await inCheckout('news', 'deploy');
+});
+
 test('the removed application comes back with its data and its secret', slow, async () => {
   expect(await ok('compose -p wiki ps -aq')).toBe('');
   const [kept] = /^wiki_pages\S+/m.exec(await ok('volume ls --kept -q'));
