@@ -57,9 +57,12 @@ export async function saveOwnData(
       ...(isUnknown === true && { [copyLabels.unknown]: 'true' }),
     };
     const present = wanted && (await engine.volumes.get(wanted.name));
-    // A failed deployment has filled it from this very container, which has run again since.
+    const filledBy = present?.labels[ownDataLabels.run];
+    // A failed deployment has filled it from this very container, or from its volume, which has been in use since.
     const isOutdated =
-      present?.labels[ownDataLabels.run]?.startsWith(id) === true &&
+      present !== null &&
+      filledBy !== undefined &&
+      (filledBy.startsWith(id) || (inVolume !== undefined && wanted?.labels !== undefined)) &&
       engine.volumes.usersOf(present.name).length === 0;
     const labels = isOutdated ? present.labels : present === null ? wanted?.labels : undefined;
     const incoming = { name: labels === undefined || wanted === null ? keptAs : wanted.name, id };

@@ -3,10 +3,17 @@ import { programVersion } from '../../src/base/version.ts';
 import { changeOf } from '../../src/cluster/decide/harms/change.ts';
 import { dataSwitchesOf } from '../../src/cluster/decide/harms/data-switches.ts';
 import { loginChangesOf } from '../../src/cluster/decide/harms/login-changes.ts';
+import {
+  placesWritten,
+  placesWrittenInFile,
+} from '../../src/cluster/decide/locations/written-places.ts';
 import { revisionsOfProject, servicesOfProject } from '../../src/cluster/state/view.ts';
 import { hasBrokenFormerCode } from '../../src/cluster/trials/migrations.ts';
 import { databaseOf } from '../../src/model/data/database-server.ts';
-import { withDatabasesOf } from '../../src/spec/print/edit-databases.ts';
+import { parse } from 'yaml';
+import { databaseFiles } from '../../src/init/databases.ts';
+import { withAdditions } from '../../src/spec/print/add-to-file.ts';
+import { withDatabasesOf, withRemovedDatabases } from '../../src/spec/print/edit-databases.ts';
 import { fc } from '../property.ts';
 import { deployment, service, World } from './world.ts';
 import { releaseAdvice } from '../../src/cluster/decide/releases/release-outcome.ts';
@@ -279,3 +286,24 @@ test('a restore only gives an added database its former version and volume', () 
     text(17, 'a', limit).replace('  a: {}', '  b: {}\n$&'),
   );
 });
+
+test('a compose file and its deployed service write to the same places', () => {
+  const file = fileOf({ db: on('a'), anonymous: on(undefined) });
+  const { view } = worldAfter(file);
+  for (const one of servicesOfProject(view, 'shop'))
+    expect(placesWrittenInFile(view, file.project, one.name)).toEqual(placesWritten(view, one));
+});
+
+test.for([[[]], [['redis']], [['mariadb']], [['postgres', 'redis']]])(
+  "a restore brings the backup's databases back into an override file with %j",
+  ([kinds]) => {
+    const fileWith = (all, text) =>
+      withAdditions(
+        text,
+        all.flatMap((kind) => databaseFiles({ kind }, ['web'])),
+      );
+    const [saved, later] = [['postgres', 'redis'], 'services: {web: {mem_limit: 1g}}'];
+    const restored = withRemovedDatabases(fileWith(kinds, later), fileWith(saved, ''));
+    expect(parse(restored)).toEqual(parse(fileWith(saved, later)));
+  },
+);

@@ -35,7 +35,13 @@ import { lastingTasks, ownDataOf, recordSavedData, writtenOutsideBy } from './fi
 type Events = AsyncGenerator<ChangeEvent, void, undefined>;
 
 /** A path that a container has written to, and at which its next version mounts the volume `key`. */
-type Taking = { readonly task: TaskObject; readonly data: OwnData; readonly key: string };
+type Taking = {
+  readonly task: TaskObject;
+  readonly data: OwnData;
+  readonly key: string;
+  /** If an earlier attempt has filled that volume, it is filled again. */
+  readonly replacesCopy: boolean;
+};
 
 const removalMsMax = 60_000;
 
@@ -133,17 +139,16 @@ async function takingsOf(admitted: Admitted): Promise<Taking[]> {
     filled.has(one.serviceName),
   );
   for (const task of new Set([...keeping, ...others])) {
-    const isWanted = (target: string): boolean =>
-      keeping.includes(task) || filled.get(task.serviceName)?.includes(cleanPath(target)) === true;
     const service = context.queries.get('service', task.serviceId);
     const present = service?.specHash === task.specHash ? (service.spec.volumes ?? []) : [];
+    const covering = filled.get(task.serviceName) ?? [];
+    const isWanted = (target: string): boolean =>
+      covering.includes(cleanPath(target)) ||
+      (keeping.includes(task) && !present.some((one) => one.target === target && one.source));
     const keys = new Map(
       (deployment.project.services[task.serviceName]?.volumes ?? []).flatMap(
         ({ type, source, target = '' }) =>
-          type === 'volume' &&
-          source &&
-          isWanted(target) &&
-          !present.some((one) => one.target === target)
+          type === 'volume' && source && isWanted(target)
             ? [[writtenPathOf(target), source] as const]
             : [],
       ),
@@ -156,7 +161,8 @@ async function takingsOf(admitted: Admitted): Promise<Taking[]> {
     const body = { containers: { [task.containerId]: [...keys.keys()] } };
     for (const data of await context.node(node.id).call(findOwnData, { body }, caller.signal)) {
       const key = keys.get(data.path);
-      if (key !== undefined) takings.push({ task, data, key });
+      const isFirstCover = covering.includes(data.path) && takings.every((one) => one.key !== key);
+      if (key !== undefined) takings.push({ task, data, key, replacesCopy: isFirstCover });
     }
   }
   return takings;
@@ -167,16 +173,22 @@ function writtenPathOf(target: string): string {
   return target.endsWith(linkedSuffix) && isLinkedFile(file) ? file : target;
 }
 
-/** A volume that exists stays as it is, and the files are kept beside it. */
+/** Copies the files into their volume. One that has data of its own stays as it is, and they are kept beside it. */
 async function* take(
   { context, caller, deployment: { project } }: Admitted,
-  { task, data, key }: Taking,
+  { task, data, key, replacesCopy }: Taking,
 ): Events {
   const { name = `${project.name}_${key}`, labels: own } = project.volumes?.[key] ?? {};
   const isNew = isNewLocalVolume(context.queries.view(), project, key);
   const labels = { ...own, ...volumeLabelsOf(project.name, key) };
   const node = context.node(task.nodeId);
-  const body = { containerId: task.containerId, path: data.path, name, key, ...(isNew && { labels }) };
+  const body = {
+    containerId: task.containerId,
+    path: data.path,
+    name,
+    key,
+    ...((isNew || replacesCopy) && { labels }),
+  };
   await node.call(saveOwnData, { body }, caller.signal);
   if (!isNew) return;
   await context.resources.createVolume({

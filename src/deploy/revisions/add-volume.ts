@@ -30,7 +30,12 @@ export function withVolume(
     );
   const service = given.service ?? clientIn(project, projectName);
   checkServiceNames(project && Object.keys(project.services), [service]);
-  if (project?.services[service]?.volumes?.some((one) => one.target === path)) return text;
+  if (
+    project?.services[service]?.volumes?.some(
+      (one) => one.target === path && (one.source || one.type !== 'volume'),
+    )
+  )
+    return text;
   const steps = project?.services[service]?.build?.dockerfile_inline ?? '';
   const workDir = steps.match(/(?<=^WORKDIR )\/.*/gm)?.at(-1);
   const problem = workDir === undefined ? null : volumePathProblem(path, workDir);

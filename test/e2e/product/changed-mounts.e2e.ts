@@ -21,7 +21,9 @@ beforeAll(async () => {
   await site.ok('deploy');
   await inside('mkdir /html/uploads; chown 33 /html/uploads; touch /html/uploads/a', 'old');
 }, 120_000);
-afterAll(() => world.run('compose -p site down -v -t 0'.split(' ')));
+afterAll(async () => {
+  for (const app of ['site', 'wiki']) await world.run(`compose -p ${app} down -v -t 0`.split(' '));
+});
 
 test('a renamed service gets its anonymous volume back by the hint, also after a prune', async () => {
   site.write(fileOf(1));
@@ -57,4 +59,37 @@ test('`volume add` inside a volume takes the files and their owner along', async
   expect(await inside('cd /html/uploads; echo * $(stat -c %u .) $(grep -c uploads /proc/mounts)')).toBe(
     'a 33 1',
   );
+});
+
+let wiki;
+const inWiki = async (script: string) =>
+  (await world.ok(['exec', 'wiki-web-1', 'sh', '-c', script])).stdout.trim();
+const wikiWith = (mounts: string, migration = 'true') => ({
+  'compose.yaml': `services:
+  migrate: {image: busybox, command: '${migration}'}
+  web:
+    {image: busybox, command: sleep 1d, stop_signal: KILL, volumes: [${mounts}],
+     depends_on: {migrate: {condition: service_completed_successfully}}}
+volumes: {state: {}}`,
+});
+
+test("a compose file's anonymous volume gets a name, with what was written after a failed attempt", async () => {
+  wiki = laptopOf(world, 'wiki', wikiWith('/state'), { seenAt: '/srv' });
+  await wiki.ok('deploy');
+  await inWiki('touch /state/a');
+  wiki.write(wikiWith('state:/state', 'false'));
+  expect(await wiki.run('deploy')).toEqual({ code: 1, output: expect.stringContaining('Filled') });
+  await expect.poll(() => inWiki('touch /state/b')).toBe('');
+  wiki.write(wikiWith('state:/state'));
+  expect(await wiki.ok('deploy')).not.toMatch(/hides|lacks/);
+  expect(await inWiki('echo /state/*')).toBe('/state/a /state/b');
+});
+
+test("a rollback keeps a project's directory with uploads, but not one with code", async () => {
+  const mounts = 'state:/state, ./uploads:/uploads, ./code:/code';
+  wiki.write({ ...wikiWith(mounts), 'uploads/.gitkeep': '', 'code/main.py': 'pass' });
+  await wiki.ok('deploy');
+  await inWiki('touch /uploads/c /code/main.pyc');
+  expect(await wiki.ok('rollback -p wiki')).toContain('without its mount at /code');
+  expect(await inWiki('echo /uploads/* /code/*')).toBe('/uploads/c /code/*');
 });

@@ -5,11 +5,12 @@ import { keepDataKey } from '../../../model/generated-keys.ts';
 import { supports } from '../../../model/node-version.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Mount } from '../../../model/project.ts';
-import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
+import { allOf, get, tasksOfService, type View, volumesOfProject } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
 import { anonymousTargets, isNewLocalVolume } from '../locations/mounts.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { placesWritten, placeText } from '../locations/written-places.ts';
+import { versionsOf } from '../revisions.ts';
 import { changeOf, type ComparedChange, type Harm, onlyWarns } from './change.ts';
 
 /** An added mount at a directory whose files are in another place so far. */
@@ -32,7 +33,9 @@ export function filledTargets(change: ComparedChange, service: ServiceObject): s
   const [task, second] = tasksOfService(view, service.id).filter((one) => !isLeaving(one));
   const node = get(view, 'node', task?.nodeId ?? '');
   if (second !== undefined || node?.status !== 'ready' || !supports(node, 'comparedChanges')) return [];
-  return coversOf(change, service).flatMap((one) => (canBeFilled(change, one) ? one.target : []));
+  return coversOf(change, service).flatMap((one) =>
+    canBeFilled(change, one, node.id) ? one.target : [],
+  );
 }
 
 /** Maps the services of a deployment to their `filledTargets`, if they have any. */
@@ -83,10 +86,24 @@ function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover
   });
 }
 
-/** Whether the files are in a plain volume, and the mount is a whole new one. */
-function canBeFilled({ view, deployment }: ComparedChange, { mount, source }: Cover): boolean {
+/** Whether the files are in a plain volume, and the mount is a whole one that has not been in use. */
+function canBeFilled(
+  { view, deployment, present, history }: ComparedChange,
+  { mount, source }: Cover,
+  nodeId: string,
+): boolean {
   if (mount.type !== 'volume' || mount.volume?.nocopy === true || mount.volume?.subpath) return false;
   const former = allOf(view, 'volume').find((one) => one.name === source?.split('/')[0]);
   const isPlain = source === null || (former !== undefined && Object.keys(former.options).length === 0);
-  return isPlain && isNewLocalVolume(view, deployment.project, mount.source ?? '');
+  const [{ project }, key] = [deployment, mount.source ?? ''];
+  const versions = [...present, ...history.flatMap((one) => Object.values(versionsOf(view, one)))];
+  // A failed deployment leaves its copy, which lacks what the service has written since.
+  const isLeftover = volumesOfProject(view, project.name).some(
+    (one) =>
+      one.key === key &&
+      one.nodeId === nodeId &&
+      Object.keys(one.options).length === 0 &&
+      versions.every(({ refs }) => refs.volumes[key] !== one.id),
+  );
+  return isPlain && (isLeftover || isNewLocalVolume(view, project, key));
 }

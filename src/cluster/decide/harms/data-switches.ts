@@ -2,7 +2,7 @@ import { databaseOf, serverFilesIn } from '../../../model/data/database-server.t
 import { isDataDir } from '../../../model/data/databases.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import { fillKey, hasFilesOf } from '../../../model/data/file-keys.ts';
-import { revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { get, revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isOverlapping } from '../locations/mounts.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import {
@@ -33,25 +33,37 @@ export type DataSwitch = {
 /** Lists the switches that hide data if something has been written. Moving to a new place doesn't count. */
 export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
   return change.present.flatMap((service) =>
-    placesLeftBy(change, service).flatMap((from) => switchOf(change, service, from) ?? []),
+    placesLeftBy(change, service)
+      .filter((from) => codePlacedMsOf(change.view, service, from) === null)
+      .flatMap((from) => switchOf(change, service, from) ?? []),
   );
 }
 
-/** Lists the places with data that a service would stop writing to. */
+/** Lists the places that a service would stop writing to. */
 export function placesLeftBy(
   { view, deployment, next }: ComparedChange,
   service: ServiceObject,
 ): WrittenPlace[] {
   const { project, disabledServices = [] } = deployment;
-  const { name, refs } = service;
+  const { name } = service;
   if (!next.has(name) && (Object.hasOwn(project.services, name) || disabledServices.includes(name)))
     return [];
   const kept = placesWrittenInFile(view, project, name);
-  // Files that have come with the project are code.
-  const isData = (place: WrittenPlace): boolean =>
-    ![place.source, fillKey(place.source)].some((key) => hasFilesOf(refs, key)) ||
-    serverFilesIn(factsOf(view, service), place) !== null;
-  return placesWritten(view, service).filter((place) => !touches(kept, place) && isData(place));
+  return placesWritten(view, service).filter((place) => !touches(kept, place));
+}
+
+/** When the project has last put its own files into a place, which makes it code. null: the place only has data. */
+export function codePlacedMsOf(view: View, service: ServiceObject, place: WrittenPlace): number | null {
+  const { refs, projectName } = service;
+  if (![place.source, fillKey(place.source)].some((key) => hasFilesOf(refs, key))) return null;
+  if (serverFilesIn(factsOf(view, service), place) !== null) return null;
+  const placed = get(view, 'project', projectName)?.placedFiles?.paths.find(
+    (one) => one.path === place.source,
+  );
+  // The time is 0 for files that a restore or version 0.5 has placed.
+  const placedMs = placed?.lists.at(-1)?.placedMs || Infinity;
+  const isKnown = placedMs !== Infinity && placed?.error === undefined;
+  return isKnown && placed?.hasFiles !== true ? null : placedMs;
 }
 
 function switchOf(

@@ -7,7 +7,7 @@ import { anonymousTargets, isProjectPath } from '../locations/mounts.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { placeText, type WrittenPlace } from '../locations/written-places.ts';
 import type { ComparedChange, Harm } from './change.ts';
-import { isAbandoned, isWrittenIn, placesLeftBy, successorOf } from './data-switches.ts';
+import { codePlacedMsOf, isAbandoned, isWrittenIn, placesLeftBy, successorOf } from './data-switches.ts';
 import { dataDirOf } from './moved-directories.ts';
 
 /** A service stays, but would lose a mount that nobody else writes to, and get none in its place. */
@@ -44,7 +44,8 @@ export function droppedMounts(change: ComparedChange): Harm[] {
     if (!change.spared.includes(path) && !hasData(change, dropped)) return [];
     const message = `without its mount at ${from.target}, service ${service.name} lacks the data in ${placeText(from)}`;
     const harm = { code: 'CLUSTER_DATA_HIDDEN', path, message } as const;
-    if (!change.isRollbackOf(path))
+    // A path that also has code would keep the former code from running.
+    if (!change.isRollbackOf(path) || codePlacedMsOf(change.view, service, from) !== null)
       return { ...harm, hint: 'to use that data, deploy the mount again', isAllowed: true };
     return {
       ...harm,
@@ -54,7 +55,7 @@ export function droppedMounts(change: ComparedChange): Harm[] {
   });
 }
 
-/** Whether the place has more than the image has put there: later files, or those of an anonymous volume. */
+/** Whether the place has more than the code has put there: later files, or those of an anonymous volume. */
 function hasData(
   { view, deployment, next, history }: ComparedChange,
   { service, from }: DroppedMount,
@@ -62,6 +63,8 @@ function hasData(
   const writtenMs = deployment.harmFacts?.uses.get(from.source)?.writtenMs;
   const first = history.findLast((revision) => isWrittenIn(view, revision, { service, place: from }));
   if (writtenMs == null || first === undefined) return false;
+  const placedMs = codePlacedMsOf(view, service, from);
+  if (placedMs !== null) return writtenMs > placedMs;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);
   return writtenMs > first.createdMs || anonymous.some((one) => isWithin(one, from.target));
 }

@@ -77,7 +77,7 @@ function lenderNames(spec: Pick<Service, 'volumes_from'>): string[] {
 
 function placesOf({ name, spec, volumeOf }: Writer): WrittenPlace[] {
   return (spec.volumes ?? []).filter(isWrittenData).flatMap((mount) => {
-    const volume = mount.type === 'volume' ? volumeOf(mount.source ?? '') : undefined;
+    const volume = mount.type === 'volume' && mount.source ? volumeOf(mount.source) : undefined;
     const top = pathOf(mount) ?? boundDevice(volume?.options) ?? volume?.name;
     if (top === undefined) return [];
     return {
