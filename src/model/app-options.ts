@@ -186,7 +186,7 @@ export function appOptionsProblem(given: AppOptions): string | null {
       `not ${JSON.stringify(unknown)}`
     );
   if (wantedDatabases(options).filter(isMainDatabase).length > 1)
-    return 'postgres and mariadb would both set DATABASE_URL; choose one of them';
+    return 'postgres and mariadb would both be the service db; choose one of them';
   return null;
 }
 

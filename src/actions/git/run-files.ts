@@ -13,8 +13,7 @@ import { fetchCommit } from './fetch-commit.ts';
 import type { KeptCheckout, Places } from './kept-checkout.ts';
 import type { RunLog } from './run-log.ts';
 import { awaitSender, receiveUpload } from './uploads/receive-upload.ts';
-import { senderKey, type Senders } from './uploads/senders.ts';
-import type { UndoSettings } from './uploads/upload-settings.ts';
+import { senderKey, type Senders, type UndoSettings } from './uploads/senders.ts';
 import type { RunInputs } from '../../model/run-inputs.ts';
 
 /** What a run knows once its files are in place. */
@@ -76,7 +75,7 @@ function requireIncluded({ queries }: Context, { project, dir }: Places): void {
   if (missing !== undefined)
     throw badRequest(
       `${project} is deployed with --include ${missing}, but this command has not sent that path`,
-      'install the present version of flotilla on your machine, and deploy again',
+      'install the present version of the command on your machine, and deploy again',
     );
 }
 

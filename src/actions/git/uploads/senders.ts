@@ -1,5 +1,8 @@
 import type { UploadEvent, UploadRequest } from '../../../api/uploads.ts';
-import type { UndoSettings } from './upload-settings.ts';
+import type { RecordTable } from '../../../manager/records.ts';
+
+/** Puts back the options that an upload has replaced, unless they have changed since. false: it has changed nothing. */
+export type UndoSettings = (table: RecordTable) => boolean;
 
 /** A `flotilla deploy` that is connected to this leader. */
 export type Sender = {

@@ -8,11 +8,9 @@ import type { ManagerContext } from '../../context.ts';
 import { editAppOptions } from '../../revisions/app-options.ts';
 import { checkSettingsSize } from '../put-source.ts';
 import { includedRecords, sourceRecords, uploadRecords } from '../records.ts';
+import type { UndoSettings } from './senders.ts';
 
 type Input = { readonly project: string; readonly body: UploadRequest };
-
-/** Puts back the options that an upload has replaced, unless they have changed since. false: it has changed nothing. */
-export type UndoSettings = (table: RecordTable) => boolean;
 
 /** Refuses other compose files or profiles than those of the application's repository. */
 export function checkChoice({ queries }: ManagerContext, { project, body }: Input): void {

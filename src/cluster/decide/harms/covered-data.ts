@@ -1,5 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
+import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import { keepDataKey } from '../../../model/generated-keys.ts';
 import { supports } from '../../../model/node-version.ts';
@@ -61,8 +62,8 @@ export function coveredData(change: ComparedChange, service: ServiceObject): Har
 }
 
 function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover[] {
-  const hasSource = ({ type, source = '' }: Mount): boolean =>
-    ['volume', 'bind'].includes(type) && source !== '';
+  const hasSource = (mount: Mount): boolean =>
+    pathOf(mount) !== null || (mount.type === 'volume' && Boolean(mount.source));
   const targetOf = ({ target = '' }: Mount): string => cleanPath(target);
   const [present = [], wanted = []] = [service.spec, next.get(service.name)].map((one) =>
     one?.volumes?.filter(hasSource),
@@ -81,7 +82,7 @@ function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover
     const target = targetOf(mount);
     const place = places.find((one) => isWithin(one.target, target));
     // A path that is mounted further down is usually a file with settings.
-    if (place === undefined || (mount.type === 'bind' && place.target !== target)) return [];
+    if (place === undefined || (pathOf(mount) !== null && place.target !== target)) return [];
     return { mount, target, source: place.source };
   });
 }
