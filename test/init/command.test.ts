@@ -80,7 +80,7 @@ test.for([
   [server, '--dir ../other', 'inside the repository'],
   [server, '--volume /app', 'would hide the code'],
   [server, '--with mongo', 'postgres, mariadb, redis'],
-  [server, '--with postgres,mariadb', 'both set DATABASE_URL'],
+  [server, '--with postgres,mariadb', 'both be the service db'],
   [server, '--port 70000', 'from 1 to 65535'],
   [{ 'index.html': '' }, '--port 81', '--port is for servers'],
 ] as const)('%j with %s is refused, and nothing is written', async ([files, line, text]) => {

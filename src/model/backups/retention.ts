@@ -207,7 +207,7 @@ function lossOf(
     (backup && samePartIn(backup, part)) ?? part;
   const now = partIn(newest);
   // A dump is much smaller than the files of the same rows.
-  if (Boolean(part.isDump) !== Boolean(now.isDump) || isCompacted(part, now)) return null;
+  if ((now.isDump === true && part.isDump !== true) || isCompacted(part, now)) return null;
   const hasShrunk =
     part.sizeBytes > smallPartBytes || part.isDump === true
       ? isHalved(part, now)
