@@ -26,6 +26,7 @@ export type Sending = {
   /** The project has no other entries under version control there, so those that it had earlier are removed. */
   readonly isComplete: boolean;
   readonly former?: FormerLists | undefined;
+  readonly mountPoints?: PathOnNode['mountPoints'];
   /** By the name of each mounted path: the users that write to it. Absent: new entries keep their owners. */
   readonly writers?: ReadonlyMap<string, readonly Owner[]> | undefined;
   /** The path is the application's own directory. That exists before it is mounted, and counts as new while empty. */
@@ -74,7 +75,7 @@ async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
   const isEmpty = hasNothing(place, entries, receipts.named);
   if (isEmpty) receipts.named.clear();
   const node = viewOf(place, { entries, receipts: new Map(receipts.named), isEmpty });
-  const planned = decideSending(entries, node, isComplete);
+  const planned = decideSending(entries, { ...node, mountPoints: sending.mountPoints }, isComplete);
   if (contentOf === undefined) return planned;
 
   const due = new Set(planned.written);

@@ -12,6 +12,7 @@ import type { Content } from '../../os/paths/filled-path.ts';
 import { guardOwnDir } from '../../os/paths/own-dir.ts';
 import type { Context } from '../context.ts';
 import { contentsHere } from './contents.ts';
+import { mountPointsIn } from './mount-points.ts';
 
 type Received = ValueOf<(typeof receiveProjectFiles)['body']['shape']>;
 
@@ -25,11 +26,15 @@ export async function receiveOnNode(
   const dataDir = `${context.daemon.rootDir}/agent`;
   if (writers !== undefined && isAwaited(context, project, sending))
     return { wasEmpty: false, written: [], removed: [], differing: [] };
-  if (dryRun) return receiveFiles(dataDir, { ...sending, projectName: project });
-  if (ownDir !== undefined) guardOwnDir(ownDir);
-  return receiveFiles(dataDir, {
+  const planned = {
     ...sending,
     projectName: project,
+    mountPoints: mountPointsIn(context.engine, sending.path),
+  };
+  if (dryRun) return receiveFiles(dataDir, planned);
+  if (ownDir !== undefined) guardOwnDir(ownDir);
+  return receiveFiles(dataDir, {
+    ...planned,
     isOwnDir: sending.path === ownDir,
     writers: writers && (await usersOf(context, writers)),
     contentOf: contentReader(contentsHere(context, project)),

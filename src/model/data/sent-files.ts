@@ -92,6 +92,8 @@ export type PathOnNode = {
   /** When an entry was last changed; if it is missing, when the nearest directory above it was. */
   readonly changedMs: (name: string) => number;
   readonly isEmpty: boolean;
+  /** The entries that containers need for their mounts. */
+  readonly mountPoints?: ReadonlySet<string> | undefined;
   /** Whether containers have added no entry. */
   readonly isUntouched: () => boolean;
 };
@@ -153,7 +155,7 @@ export function decideSending(
   const names = new Set(entries.map((one) => one.name));
   const withheld = new Set(entries.flatMap((one) => (one.claim === 'withheld' ? one.name : [])));
   const removed = [...(isComplete ? node.receipts : [])]
-    .filter(([name, one]) => one.isTracked && !names.has(name))
+    .filter(([name, one]) => one.isTracked && !names.has(name) && node.mountPoints?.has(name) !== true)
     .filter(([name]) => !withParents(name).some((one) => withheld.has(one)))
     .filter(([name, one]) => node.entry(name) !== null && isAsSent(name, one, node))
     .map(([name]) => name);
