@@ -1,4 +1,5 @@
 import {
+  flag,
   integer,
   listOf,
   mapOf,
@@ -94,6 +95,15 @@ export const tryLoginOnNode = operation({
     object({ containerId: text, family: text, host: text, user: text, password: text, database: text }),
   ),
   response: message(oneOf('accepted', 'rejected', 'unclear')),
+});
+
+export const findUnloggedKeysOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/databases/unlogged-keys',
+  summary:
+    'Ask a Redis whether it has keys that it saves in a dump, but not in a log. false if that is unclear',
+  body: message(object({ containerId: text })),
+  response: message(flag),
 });
 
 export type DatabaseImage = ValueOf<typeof databaseImage>;

@@ -275,6 +275,19 @@ export function openEntryInside(
   return fd === null ? null : { fd, isDirectory: statSync(`/proc/self/fd/${fd}`).isDirectory() };
 }
 
+/** Where a directory inside a root is on the host at this moment; null if it does not exist. */
+export function dirPathInside(rootPath: string, path: string): string | null {
+  const root = openRootfs(rootPath);
+  let fd: number | null = null;
+  try {
+    fd = openDirInside(root, path);
+    return fd === null ? null : readlinkSync(`/proc/self/fd/${fd}`);
+  } finally {
+    if (fd !== null) closeSync(fd);
+    closeRootfs(root);
+  }
+}
+
 /** A descriptor of a directory inside the root; null if it does not exist. The caller closes it. */
 export function openDirInside(root: Rootfs, path: string): number | null {
   try {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { gapsOf } from '../../src/actions/app-backups/survey.ts';
-import { saveCommandFor } from '../../src/actions/data-steps/flush-redis.ts';
+import { redisCommandFor } from '../../src/actions/data-steps/flush-redis.ts';
 
 test.for([
   [
@@ -32,7 +32,7 @@ test.for([
   ['redis:7', ['redis-cli', 'monitor'], undefined],
   ['redis/redisinsight', ['node'], undefined],
 ] as const)('how a container of %s with %j is asked to save', ([image, command, expected]) => {
-  expect(saveCommandFor({ image, command })?.split('\n')[0]).toBe(expected);
+  expect(redisCommandFor({ image, command })?.split('\n')[0]).toBe(expected);
 });
 
 test("Python's compiled modules are no gap, however large they are", () => {

@@ -10,15 +10,22 @@ import { databaseNamed } from '../../model/data/databases.ts';
 
 const saveMsMax = 10 * 60_000;
 
+/** Defines the shell function `ask`. */
+const clientScript = `
+cli=$(command -v valkey-cli || command -v redis-cli || command -v keydb-cli) || { echo 'it has no redis-cli'; exit 1; }
+export REDISCLI_AUTH="\${password:-\${REDISCLI_AUTH:-\${REDIS_PASSWORD:-\${VALKEY_PASSWORD:-}}}}"
+[ -n "$REDISCLI_AUTH" ] || unset REDISCLI_AUTH
+ask() { "$cli" -p "$port" "$@" 2>/dev/null || true; }`;
+
+/** Succeeds if the server has keys and save points, but no log, and is no replica. */
+const unloggedScript = `
+case $(ask info) in *aof_enabled:0*role:master*:keys=*) [ "$(ask config get save)" != save ] ;; *) exit 1 ;; esac`;
+
 /**
  * Asks for a save in the background, and waits for it. A save that was already running may lack the last writes. A
  * server with an append-only file needs none, and one without save points is a cache.
  */
 const saveScript = `
-cli=$(command -v valkey-cli || command -v redis-cli || command -v keydb-cli) || { echo 'it has no redis-cli'; exit 1; }
-export REDISCLI_AUTH="\${password:-\${REDISCLI_AUTH:-\${REDIS_PASSWORD:-\${VALKEY_PASSWORD:-}}}}"
-[ -n "$REDISCLI_AUTH" ] || unset REDISCLI_AUTH
-ask() { "$cli" -p "$port" "$@" 2>/dev/null || true; }
 state=$(ask info persistence)
 case $state in
   *aof_enabled:1* | *rdb_changes_since_last_save:0*) exit 0 ;;
@@ -42,7 +49,7 @@ export async function flushRedis(
 ): Promise<Gap[]> {
   const gaps: Gap[] = [];
   for (const container of containerIds.flatMap((id) => engine.containers.get(id) ?? [])) {
-    const command = container.state === 'running' ? saveCommandFor(container) : null;
+    const command = container.state === 'running' ? redisCommandFor(container) : null;
     if (command === null) continue;
     using late = timeout(clock, saveMsMax, () => backupFailure('its save takes too long'));
     try {
@@ -61,11 +68,29 @@ export async function flushRedis(
   return gaps;
 }
 
+/** Whether a server's keys only outlast a restart through its dump. false if it gives no clear answer. */
+export async function hasUnloggedKeys(
+  engine: Context['engine'],
+  containerId: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const container = engine.containers.get(containerId);
+  const command = container && redisCommandFor(container, unloggedScript);
+  if (container === null || command === null) return false;
+  try {
+    await runCheck({ engine, container, command, signal, warn: () => undefined });
+    return true;
+  } catch (error) {
+    if (isAppError(error)) return false;
+    throw error;
+  }
+}
+
 /** A shell script; null if the container is no such server, or its command line settles the matter. */
-export function saveCommandFor({
-  image,
-  command,
-}: Pick<ContainerInfo, 'image' | 'command'>): string | null {
+export function redisCommandFor(
+  { image, command }: Pick<ContainerInfo, 'image' | 'command'>,
+  script: string = saveScript,
+): string | null {
   // A command may be a script for a shell.
   const words = command.flatMap((one, at) =>
     /^-\w*c$/.test(command[at - 1] ?? '')
@@ -89,5 +114,5 @@ export function saveCommandFor({
   const inShell = (word: string): string =>
     /^\$(?:\w+|\{\w+\})$/.test(word) ? `"${word}"` : shellWord(word);
   const port = inShell(valueOf('--port') ?? '6379');
-  return `port=${port}; password=${inShell(valueOf('--requirepass') ?? '')}${saveScript}`;
+  return `port=${port}; password=${inShell(valueOf('--requirepass') ?? '')}${clientScript}${script}`;
 }

@@ -1,5 +1,9 @@
 import { humanDuration } from '../../base/units.ts';
-import { failedRetries, servicesDownAfter } from '../../cluster/decide/releases/crashed-services.ts';
+import {
+  failedFirstStarts,
+  failedRetries,
+  servicesDownAfter,
+} from '../../cluster/decide/releases/crashed-services.ts';
 import type { View } from '../../cluster/state/view.ts';
 import { downText } from '../../model/git.ts';
 import type { Release } from '../../model/revisions/release.ts';
@@ -12,6 +16,7 @@ export function closingOf(
 ): { readonly lines: readonly string[]; readonly message?: string } {
   const { isUnchanged, trial, tried } = release;
   const lines = failedRetries(view, project, release).map((one) => `warning: ${one.message}`);
+  lines.push(...failedFirstStarts(view, project, release).map((one) => `warning: ${one}`));
   const down = servicesDownAfter(view, project, release);
   if (down.length > 0) lines.push(`warning: ${downText(down)}; to see why: flotilla status ${project}`);
   if (isUnchanged === true)

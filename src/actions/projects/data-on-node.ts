@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import {
   findDatabasesOnNode,
+  findUnloggedKeysOnNode,
   measureDataOnNode,
   readPostgresVersionsOnNode,
   tryLoginOnNode,
@@ -54,6 +55,9 @@ export const dataOnNodeActions: readonly Action[] = [
       ageMs: modified === undefined ? null : Math.max(0, clock.nowMs() - modified.newestMs),
     };
   }),
+  action(findUnloggedKeysOnNode, async ({ engine }, { body }, { signal }) =>
+    (await import('../data-steps/flush-redis.ts')).hasUnloggedKeys(engine, body.containerId, signal),
+  ),
   action(tryLoginOnNode, async ({ engine }, { body }, { signal }) => {
     const login = databases.find((one) => one.family === body.family)?.login;
     if (login === undefined) return 'unclear';

@@ -1,8 +1,14 @@
-import { measureDataOnNode, readPostgresVersionsOnNode, tryLoginOnNode } from '../../api/needs.ts';
+import {
+  findUnloggedKeysOnNode,
+  measureDataOnNode,
+  readPostgresVersionsOnNode,
+  tryLoginOnNode,
+} from '../../api/needs.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
 import { droppedMountsOf } from '../../cluster/decide/harms/dropped-mounts.ts';
+import { newLogReadersOf } from '../../cluster/decide/harms/ignored-dumps.ts';
 import { type LoginChange, loginChangesOf } from '../../cluster/decide/harms/login-changes.ts';
 import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { newServersOf } from '../../cluster/decide/harms/other-versions.ts';
@@ -26,7 +32,7 @@ export async function findHarmFacts(
 ): Promise<HarmFacts | undefined> {
   const change = changeOf(parts.queries.view(), deployment);
   if (change === null) return undefined;
-  const [uses, logins] = await Promise.all([
+  const [uses, logins, unlogged] = await Promise.all([
     Promise.all(
       [...dataSwitchesOf(change), ...droppedMountsOf(change)].map((one) =>
         measureBoth(parts, one, signal),
@@ -35,8 +41,18 @@ export async function findHarmFacts(
     Promise.all(
       loginChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : [])),
     ),
+    Promise.all(
+      newLogReadersOf(change).map(async (one) =>
+        (await hasUnloggedKeys(parts, one, signal)) ? one.serviceName : [],
+      ),
+    ),
   ]);
-  return { askedMs: parts.clock.nowMs(), uses: new Map(uses.flat()), rejectedLogins: logins.flat() };
+  return {
+    askedMs: parts.clock.nowMs(),
+    uses: new Map(uses.flat()),
+    rejectedLogins: logins.flat(),
+    withUnloggedKeys: unlogged.flat(),
+  };
 }
 
 /**
@@ -111,6 +127,20 @@ function nodesWithData(
   const volume = queries.all('volume').find((one) => one.name === source.split('/')[0]);
   const nodeIds = volume?.nodeId == null ? tasks.map((one) => one.nodeId) : [volume.nodeId];
   return queries.all('node').filter(({ id }) => nodeIds.includes(id));
+}
+
+async function hasUnloggedKeys(
+  parts: Parts,
+  { nodeId, containerId }: TaskObject,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const [result] = await askNodes(parts, {
+    nodes: parts.queries.all('node').filter(({ id }) => id === nodeId),
+    msMax: answerMsMax,
+    signal,
+    ask: (node, late) => node.call(findUnloggedKeysOnNode, { body: { containerId } }, late),
+  });
+  return result?.kind === 'answer' && result.answer;
 }
 
 async function isRejected(

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
-import { closeFd } from '../../os/fd-ops.ts';
-import { closeRootfs, openDirInside, openRootfs } from '../../os/rootfs.ts';
+import { dirPathInside } from '../../os/rootfs.ts';
 import { normalizePath } from '../container/process.ts';
 import type { Engine } from '../engine.ts';
 import { anonymousLabel } from './local-volumes.ts';
@@ -21,13 +20,5 @@ export async function volumeDirAt(engine: Engine, id: string, path: string): Pro
   if (volume === null || Object.keys(volume.options).length > 0) return null;
   if (nearest.target === path && !(anonymousLabel in volume.labels)) return null;
   const dir = join('/', nearest.subpath ?? '', path.slice(nearest.target.length));
-  const root = openRootfs(volume.mountpoint);
-  try {
-    const fd = openDirInside(root, dir);
-    if (fd === null) return null;
-    closeFd(fd);
-    return { mountpoint: volume.mountpoint, dir };
-  } finally {
-    closeRootfs(root);
-  }
+  return dirPathInside(volume.mountpoint, dir) === null ? null : { mountpoint: volume.mountpoint, dir };
 }

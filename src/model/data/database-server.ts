@@ -103,7 +103,7 @@ export function hasDataOnTmpfs(
   );
 }
 
-function ownCommandOf({ entrypoint, command }: Service): string {
+export function ownCommandOf({ entrypoint, command }: Service): string {
   return [...(entrypoint ?? []), ...(command ?? [])].join(' ');
 }
 

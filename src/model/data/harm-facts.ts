@@ -8,4 +8,6 @@ export type HarmFacts = {
   readonly uses: ReadonlyMap<string, DataUse>;
   /** The keys of the password changes whose database accepts the present password, and rejects the new one. */
   readonly rejectedLogins: readonly string[];
+  /** The services of Redis that would only read their log, and have keys that are in no log. */
+  readonly withUnloggedKeys: readonly string[];
 };

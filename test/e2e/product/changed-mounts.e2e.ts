@@ -90,6 +90,28 @@ test("a rollback keeps a project's directory with uploads, but not one with code
   wiki.write({ ...wikiWith(mounts), 'uploads/.gitkeep': '', 'code/main.py': 'pass' });
   await wiki.ok('deploy');
   await inWiki('touch /uploads/c /code/main.pyc');
-  expect(await wiki.ok('rollback -p wiki')).toContain('without its mount at /code');
+  expect(await wiki.ok('rollback -p wiki')).toContain('without its present mount at /code');
   expect(await inWiki('echo /uploads/* /code/*')).toBe('/uploads/c /code/*');
+});
+
+test('a volume in the place of a path gets a warning, whose hint brings the files back', async () => {
+  wiki.write(wikiWith('state:/state, ./uploads:/uploads'));
+  await wiki.ok('deploy');
+  const text = wikiWith('state:/state, new:/uploads')['compose.yaml'];
+  wiki.write({ 'compose.yaml': text.replace('{state', '{new: {}, state') });
+  await wiki.ok(/compose -p wiki rollback \d+/.exec(await wiki.ok('deploy'))[0]);
+  await expect.poll(() => inWiki('ls /uploads')).toBe('c');
+});
+
+test('a running container keeps a volume whose mount point the project has removed', async () => {
+  const withCode = (migration) => ({
+    'compose.yaml': wikiWith('./code:/code, state:/code/public/state', migration)[
+      'compose.yaml'
+    ].replace('migrate: {image', 'migrate: {volumes: [./code:/code], image'),
+  });
+  wiki.write({ ...withCode('true'), 'code/public/state/README': 'Uploads' });
+  await wiki.ok('deploy');
+  wiki.write({ ...withCode('false'), 'code/public/state/README': null });
+  expect((await wiki.run('deploy')).code).toBe(1);
+  expect(await inWiki('ls /code/public/state')).toBe('a\nb');
 });

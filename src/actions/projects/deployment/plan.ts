@@ -214,8 +214,10 @@ function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
   });
 }
 
-function checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
-  return movedVolumeWarnings(plan.context, pinned(plan));
+async function* checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  yield* movedVolumeWarnings(plan.context, pinned(plan));
+  if (plan.deployment.commit !== undefined && !plan.isDryRun)
+    yield* (await import('../hidden-builds.ts')).hiddenBuildWarnings(plan.context, pinned(plan));
 }
 
 function optionsOf({ caller, checked, isDryRun }: DeploymentPlan): CheckOptions {

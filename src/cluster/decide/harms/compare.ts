@@ -9,6 +9,7 @@ import { problem } from '../stack-objects.ts';
 import { changeOf, type Harm, onlyWarns } from './change.ts';
 import { droppedMounts } from './dropped-mounts.ts';
 import { hiddenData } from './hidden-data.ts';
+import { ignoredDumps } from './ignored-dumps.ts';
 import { lockouts } from './lockouts.ts';
 import { lostProtection } from './lost-protection.ts';
 import { formerSettings } from './former-settings.ts';
@@ -26,8 +27,8 @@ export function compareChange(view: View, deployment: PreparedDeployment): Compa
   const change = changeOf(view, deployment);
   const ofSettings = formerSettings(view, deployment);
   if (change === null) return { deployment, diagnostics: ofSettings };
-  const ofData = [hiddenData, movedDirectories, droppedMounts, lostProtection].flatMap((find) =>
-    find(change),
+  const ofData = [hiddenData, movedDirectories, droppedMounts, ignoredDumps, lostProtection].flatMap(
+    (find) => find(change),
   );
   if (onlyWarns(deployment))
     return {

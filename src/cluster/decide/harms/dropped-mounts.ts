@@ -7,33 +7,54 @@ import { anonymousTargets, isProjectPath } from '../locations/mounts.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { placeText, type WrittenPlace } from '../locations/written-places.ts';
 import type { ComparedChange, Harm } from './change.ts';
-import { codePlacedMsOf, isAbandoned, isWrittenIn, placesLeftBy, successorOf } from './data-switches.ts';
+import {
+  codePlacedMsOf,
+  dataSwitchesOf,
+  isAbandoned,
+  isWrittenIn,
+  placesLeftBy,
+  successorOf,
+} from './data-switches.ts';
 import { dataDirOf } from './moved-directories.ts';
 
-/** A service stays, but would lose a mount that nobody else writes to, and get none in its place. */
+/** A service stays, but would lose a mount that nobody else writes to. */
 export type DroppedMount = {
   readonly service: ServiceObject;
   readonly from: WrittenPlace;
   readonly mount: Mount;
+  /** It gets a volume instead of a path, or the reverse. */
+  readonly isReplaced: boolean;
 };
 
-/** Lists the dropped volumes and paths of the project. The files of databases are left to moved-directories.ts. */
 export function droppedMountsOf(change: ComparedChange): DroppedMount[] {
-  const { view, present, next } = change;
-  return present
-    .filter((one) => next.has(one.name))
+  return change.present
+    .filter((one) => change.next.has(one.name))
     .flatMap((service) =>
-      placesLeftBy(change, service).flatMap((from) => {
-        const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
-        const mount = service.spec.volumes?.find(isThere);
-        if (mount === undefined || next.get(service.name)?.volumes?.some(isThere) === true) return [];
-        const isOwn = mount.type === 'volume' || isProjectPath(view, service.projectName, from.source);
-        const isDropped = successorOf(change, service, from) === null && isAbandoned(change, from);
-        return isOwn && isDropped && dataDirOf(factsOf(view, service), [from])?.mount !== from.source
-          ? { service, from, mount }
-          : [];
-      }),
+      placesLeftBy(change, service).flatMap((from) => asDropped(change, service, from) ?? []),
     );
+}
+
+/** null: the place stays in use, or another check reports it, as for a renamed volume or a database's directory. */
+function asDropped(
+  change: ComparedChange,
+  service: ServiceObject,
+  from: WrittenPlace,
+): DroppedMount | null {
+  const { view, next } = change;
+  const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
+  const mount = service.spec.volumes?.find(isThere);
+  if (mount === undefined || !isAbandoned(change, from)) return null;
+  const to = successorOf(change, service, from);
+  if (to !== null) {
+    const isReturn = dataSwitchesOf(change).some((one) => one.from.source === from.source);
+    return isReturn || to.isLocalPath === from.isLocalPath
+      ? null
+      : { service, from, mount, isReplaced: true };
+  }
+  if (next.get(service.name)?.volumes?.some((one) => isThere(one) && one.source)) return null;
+  const isOwn = mount.type === 'volume' || isProjectPath(view, service.projectName, from.source);
+  const isOfDatabase = dataDirOf(factsOf(view, service), [from])?.mount === from.source;
+  return isOwn && !isOfDatabase ? { service, from, mount, isReplaced: false } : null;
 }
 
 /** Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns. */
@@ -42,11 +63,18 @@ export function droppedMounts(change: ComparedChange): Harm[] {
     const { service, from } = dropped;
     const path = `services.${service.name}.volumes`;
     if (!change.spared.includes(path) && !hasData(change, dropped)) return [];
-    const message = `without its mount at ${from.target}, service ${service.name} lacks the data in ${placeText(from)}`;
+    const message =
+      `without its present mount at ${from.target}, ` +
+      `service ${service.name} lacks the data in ${placeText(from)}`;
     const harm = { code: 'CLUSTER_DATA_HIDDEN', path, message } as const;
+    const wayBack = `flotilla compose -p ${service.projectName} rollback ${change.history[0]?.number}`;
     // A path that also has code would keep the former code from running.
-    if (!change.isRollbackOf(path) || codePlacedMsOf(change.view, service, from) !== null)
-      return { ...harm, hint: 'to use that data, deploy the mount again', isAllowed: true };
+    if (
+      !change.isRollbackOf(path) ||
+      dropped.isReplaced ||
+      codePlacedMsOf(change.view, service, from) !== null
+    )
+      return { ...harm, hint: `to use that data again: ${wayBack}`, isAllowed: true };
     return {
       ...harm,
       hint: 'to remove the mount, deploy a compose file without it',
@@ -72,20 +100,21 @@ function hasData(
 function withMount(
   { history }: ComparedChange,
   deployment: PreparedDeployment,
-  { service: { name }, mount }: DroppedMount,
+  { service: { name }, from, mount }: DroppedMount,
 ): PreparedDeployment {
   const { project, versions } = deployment;
   const spec = project.services[name];
   // The whole service may have been spared already.
   if (spec === undefined || versions?.[name] !== undefined) return deployment;
   const { [name]: _outdated, ...serviceHashes } = deployment.serviceHashes;
+  const others = (spec.volumes ?? []).filter(({ target = '' }) => cleanPath(target) !== from.target);
   const declared = Object.entries(history[0]?.volumes ?? {}).filter(([key]) => key === mount.source);
   return {
     ...deployment,
     serviceHashes,
     project: {
       ...project,
-      services: { ...project.services, [name]: { ...spec, volumes: [...(spec.volumes ?? []), mount] } },
+      services: { ...project.services, [name]: { ...spec, volumes: [...others, mount] } },
       volumes: { ...project.volumes, ...Object.fromEntries(declared) },
     },
   };

@@ -5,9 +5,11 @@ import { evidenceLines } from '../../../model/service-update.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { hasEnded } from '../../state/node-use.ts';
-import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { isLeaving } from '../facts.ts';
+import { factsOf } from '../locations/service-facts.ts';
+import { databaseOf } from '../../../model/data/database-server.ts';
 import { isRouted } from '../../../model/ingress/routes.ts';
 
 /* A run starts the containers that have crashed, and looks at what becomes of them. */
@@ -74,6 +76,20 @@ export function unhealthyServers(view: View, projectName: string, release: Relea
     if (first === undefined || containers.some((one) => one.status.health !== 'unhealthy')) return [];
     const cause = `container ${first.containerName} is unhealthy, and no other service runs`;
     return { serviceName: service.name, message: withLastOutput(cause, first) };
+  });
+}
+
+/** Describes each database that a release has added, and that only runs at its second attempt. */
+export function failedFirstStarts(view: View, projectName: string, release: Release): string[] {
+  const former = get(view, 'revision', release.previousId ?? '')?.services ?? {};
+  return servicesOfProject(view, projectName).flatMap((service) => {
+    const task = containersOf(view, service).find((one) => one.status.restarts > 0);
+    if (task === undefined || Object.hasOwn(former, service.name)) return [];
+    if (databaseOf(factsOf(view, service))?.isServer !== true) return [];
+    const cause =
+      `the database ${service.name} has exited during its first start. It runs now, but has probably skipped ` +
+      'the rest of its initial scripts, which only run on an empty volume';
+    return withLastOutput(cause, task);
   });
 }
 
