@@ -44,6 +44,24 @@ export function unrelatedFile(top: Folder, path: string, dir?: string): Unrelate
   };
 }
 
+/** Whether a compose file builds another application: the top has a project, and the file uses nothing above itself. */
+export function isOfNeighbour(top: Folder, path: string): boolean {
+  const services = writtenServices(top.text(path) ?? '');
+  const sources = JSON.stringify(services.map(({ build, volumes }) => [build, volumes]));
+  return services.length > 0 && !/"(?:\.\/)?\.\.["/:]/.test(sources) && hasProject(top);
+}
+
+/** Whether a compose file can be generated for a folder. */
+export function hasProject(folder: Folder): boolean {
+  try {
+    generate(folder, { suggest: String });
+    return true;
+  } catch (error) {
+    if (isAppError(error)) return false;
+    throw error;
+  }
+}
+
 function projectTitle(
   top: Folder,
   { dir, isForLaptop }: { readonly dir: string | undefined; readonly isForLaptop: boolean },

@@ -329,6 +329,10 @@ export type CommitJob = {
   readonly skipsOverride: boolean;
   readonly profiles: readonly string[];
   readonly testService: string | null;
+  /** The test of a repository that the application no longer has. It is neither run nor deployed. */
+  readonly formerTests?: readonly string[] | undefined;
+  /** For a push that follows an upload: the directory of the repository that was sent, with a final slash. */
+  readonly uploadedDir?: string | undefined;
   /** undefined: version 0.2.0 has added the repository, and let every test out of its networks. */
   readonly testHasEgress: boolean | undefined;
   readonly pushesImages: boolean;

@@ -27,7 +27,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/cluster/{data*,volume-move,path-moves,shared-storage,home,members}',
   ],
   'src/actions/git': [
-    'e2e/product/{generated*,git-statuses,settings}',
+    'e2e/product/{generated*,git-statuses,kept-choices,settings}',
     'e2e/releases/*-pushes*',
     'releases/*',
   ],

@@ -4,6 +4,7 @@ import { AppError } from '../../base/app-error.ts';
 import { type Action, managerAction } from '../action.ts';
 import {
   deliveryRecords,
+  forgetPushes,
   forgetRuns,
   found,
   requestRun,
@@ -78,7 +79,7 @@ export const gitActions: readonly Action[] = [
         ?.filter((one) => !isOfRepository(one) && !isFinished(one));
       // The variables belong to the application, also those that version 0.2.0 has stored with the repository.
       keepVariables(table, project);
-      forgetRuns(table, project);
+      (uploads === null ? forgetRuns : forgetPushes)(table, project);
       table.remove(sourceRecords, project);
       if (uploads === null) return {};
       // `flotilla deploy` goes on, with the repository's choices.

@@ -11,7 +11,8 @@ import { storedAppOptions } from '../revisions/app-options.ts';
 import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
 import { changedOptionRecords } from '../../model/app-options.ts';
-import { generatedFileRecords, includedRecords } from './records.ts';
+import { generatedFileRecords, includedRecords, tableOf } from './records.ts';
+import { storedOrigin } from './uploads/known-code.ts';
 import { baseImageRecords } from '../../model/base-images.ts';
 import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import { sourceOfRevision } from '../../cluster/decide/revisions/kept-source.ts';
@@ -53,6 +54,8 @@ export function commitJobOf(
   const parent = parentOfPreview(queries, project);
   const isHere = builder === undefined || builder.id === nodeId;
   const working = workingRevision(queries.view(), project);
+  const running = working && sourceOfRevision(queries.view(), working);
+  const isAfterUpload = place.isUpload !== true && working?.deployment?.upload !== undefined;
   return {
     ...place,
     projectName: project,
@@ -75,7 +78,9 @@ export function commitJobOf(
       parent === null
         ? undefined
         : generatedFileOf(storedRevision(queries.view(), parent, null)?.source),
-    formerVariables: working === null ? undefined : sourceOfRevision(queries.view(), working)?.given,
+    formerVariables: running?.given,
+    formerTests: settings.url === undefined ? running?.leftOut : undefined,
+    uploadedDir: isAfterUpload ? storedOrigin(tableOf(queries), project).dir : undefined,
     included: queries.record(includedRecords, project)?.value,
     bases: queries.record(baseImageRecords, project)?.value,
     startedMs: clock.nowMs(),

@@ -1,6 +1,8 @@
 import type { GitSettings, putGitSource } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { badRequest } from '../../base/bad-request.ts';
+import { firstOf } from '../../base/units.ts';
+import { droppedPreviews } from './previews/follow-branches.ts';
 import { randomId } from '../../base/ids.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { chooseBuildNode, constraintProblem } from '../../manager/build-nodes.ts';
@@ -85,6 +87,7 @@ export async function putSource(
     ...(webhookSecret && { webhookSecret }),
   };
   const id = randomId(random);
+  const dropped = droppedPreviews(queries, project, wanted.settings);
   const started = await records.edit((table) => {
     const present = table.get(sourceRecords, project);
     if (isUpdate) found(present, project);
@@ -114,6 +117,10 @@ export async function putSource(
     if ('reason' in next) return { run: null, noRunBecause: next.reason };
     return { run: requestRun(table, project, { ...next, trigger: 'update', createdMs }) };
   });
+  if (dropped.length > 0)
+    warn(
+      `CLUSTER_DATA_LEFT_BEHIND: this removes the previews of ${firstOf(dropped, 10)}, with their data`,
+    );
   const { buildConstraints: constraints = [] } = body;
   if (constraints.length > 0 && chooseBuildNode(queries.all('node'), { project, constraints }) === null)
     warn(`DAEMON_GIT_FAILED: runs will fail until a ready node meets ${constraints.join(', ')}`);

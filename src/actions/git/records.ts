@@ -115,20 +115,22 @@ export function previewsOf(queries: Pick<Queries, 'records'>, project: string): 
 
 /** Removes everything that is kept about the runs of an application. */
 export function forgetRuns(table: RecordTable, project: string): void {
-  for (const run of table.get(runRecords, project) ?? []) table.remove(logRecords, logKey(project, run));
+  forgetPushes(table, project);
   for (const one of [
-    runRecords,
-    deliveryRecords,
-    imageRecords,
-    pauseRecords,
     uploadRecords,
     originRecords,
     includedRecords,
     baseImageRecords,
-    followedTagRecords,
     changedOptionRecords,
     generatedFileRecords,
   ])
+    table.remove(one, project);
+}
+
+/** Removes the runs and what only a repository needs. What later uploads go by stays. */
+export function forgetPushes(table: RecordTable, project: string): void {
+  for (const run of table.get(runRecords, project) ?? []) table.remove(logRecords, logKey(project, run));
+  for (const one of [runRecords, deliveryRecords, imageRecords, pauseRecords, followedTagRecords])
     table.remove(one, project);
 }
 

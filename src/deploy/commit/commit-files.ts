@@ -4,7 +4,7 @@ import { readRevision } from '../../api/revisions.ts';
 import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { newestEdition } from '../../init/editions.ts';
-import { unrelatedFile } from '../../init/other-compose.ts';
+import { hasProject, isOfNeighbour, unrelatedFile } from '../../init/other-compose.ts';
 import { type Folder, folderBelow, pathsIn } from '../../init/recipe.ts';
 import { appOptionRows, type AppOptions, optionCommand } from '../../model/app-options.ts';
 import { generatedFileOf, generatedName } from '../../model/generated-keys.ts';
@@ -32,6 +32,7 @@ type Asking = {
   readonly fileBeforeDown?: string | undefined;
   readonly parentFile?: string | undefined;
   readonly isUpload?: boolean | undefined;
+  readonly uploadedDir?: string | undefined;
 };
 
 /**
@@ -93,6 +94,7 @@ async function* findFiles(
     return yield* generating;
   }
   const atTop = dir === '.' ? committedFiles(source) : [];
+  refuseOtherPart(asking, given, { running, hasFileAtTop: atTop.length > 0 });
   const isGenerated = running === generatedName || asking.parentFile !== undefined;
   const isBuiltByOverride = writtenServices(source.override ?? '').some((one) => 'build' in one);
   if (atTop.length > 0 && isBuiltByOverride && !isGenerated) return yield* withOwnFile(source, given);
@@ -109,6 +111,13 @@ async function* findFiles(
   )
     return yield* generating;
   if (atTop.length > 0) return yield* withOwnFile(source, given);
+  const [first] = found;
+  if (isGenerated && given.dir === undefined && first && found.every((one) => isOfNeighbour(top, one))) {
+    const toDeploy = given.suggest(`--file ${shellWord(first)}`);
+    const message = `${first} does not build this application, so it is left out; to deploy that file: ${toDeploy}`;
+    yield { kind: 'warning', message };
+    return yield* generating;
+  }
   // With --dir, only a file with a usual name in that very directory counts.
   const usual = chooseFiles(`/${dir}`, new Set(top.names(dir)))?.files.slice(0, 1) ?? [];
   const file = chooseFile(given.dir === undefined ? found : usual.map((one) => one.slice(1)), {
@@ -121,6 +130,27 @@ async function* findFiles(
     text: `${dir === '.' ? 'The commit has no compose file at its top, so ' : ''}${file} is used`,
   };
   return yield* withOwnFile({ ...source, file: [file] }, given);
+}
+
+/** Refuses a push that would replace an application from a subdirectory with the one at the repository's top. */
+function refuseOtherPart(
+  { uploadedDir = '', owner }: Asking,
+  { dir, top, suggest }: RunOptions,
+  { running, hasFileAtTop }: { readonly running: string | null; readonly hasFileAtTop: boolean },
+): void {
+  const part = uploadedDir.slice(0, -1);
+  if (dir !== undefined || running === null || part === '') return;
+  const isGenerated = running === generatedName;
+  const isStillThere = isGenerated
+    ? top.names(part).length > 0
+    : top.text(uploadedDir + running) !== null;
+  if (!isStillThere || !(hasFileAtTop || hasProject(top))) return;
+  const flag = isGenerated ? `--dir ${shellWord(part)}` : `--file ${shellWord(uploadedDir + running)}`;
+  throw new AppError({
+    code: 'CLI_OTHER_APPLICATION',
+    message: `${owner} was deployed from ${part}, but this push would deploy the top of the repository`,
+    hint: `to keep that application: ${suggest(flag)}; to replace it: ${suggest('--dir .')}`,
+  });
 }
 
 /** Decides about compose files that don't build the project: they are left out, refused, or used with a warning. */

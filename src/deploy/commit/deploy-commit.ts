@@ -45,7 +45,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     env: { ...job.inputs?.variables, FLOTILLA_COMMIT: commit },
     variables: job.variables,
     override: job.override,
-    leftOut: job.testService === null ? [] : [job.testService],
+    leftOut: job.testService === null ? (job.formerTests ?? []) : [job.testService],
     projectName,
     file: job.files,
     skipsOverride: job.skipsOverride,

@@ -53,3 +53,13 @@ test('a run shows the mistake in an initial script that a restart has skipped', 
   });
   expect(await app.ok('deploy')).toMatch(/exited during its first start[^]*tabel/);
 });
+
+test('a run says when a volume stays in the former working directory', async () => {
+  const imageIn = (dir) => ({
+    Dockerfile: `FROM busybox\nWORKDIR ${dir}\nSTOPSIGNAL KILL\nCMD ["sleep", "1d"]`,
+  });
+  const app = laptopOf(world, 'app', imageIn('/app'));
+  await app.ok('deploy --volume /app/uploads');
+  app.write(imageIn('/srv'));
+  expect(await app.ok('deploy')).toMatch(/stays at \/app\/uploads.* \/srv\/uploads/);
+});

@@ -137,7 +137,10 @@ test('a preview outlasts a failing server, goes with its branch, and makes room 
   const lists = () =>
     Promise.all(['ps -a', 'volume ls', 'network ls', 'images', 'compose ls -a'].map(ok));
   expect((await lists()).join('')).not.toContain(cart);
-  await ok('git update shop --no-previews');
+  expect(await run('git update shop --no-previews')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('removes the previews of'),
+  });
   await untilPreviews('');
   expect((await lists()).join('')).not.toContain('git-preview');
   expect(await inWeb('shop', 'cat /data/orders')).toBe('order\n');

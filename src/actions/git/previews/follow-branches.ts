@@ -64,3 +64,14 @@ export function followBranches(
   }
   return plan.waiting;
 }
+
+/** Lists the branches whose previews these settings no longer allow. */
+export function droppedPreviews(
+  queries: Context['queries'],
+  project: string,
+  { previews: patterns = [], previewsMax: room = previewsUsual }: Found['source']['settings'],
+): string[] {
+  const present = previewsOf(queries, project).filter((one) => !one.isRemoving);
+  const wanted = present.map((one) => one.branch).filter((one) => matchesName(patterns, one));
+  return planPreviews(present, wanted, { room, isTaken: () => false }).removed.map((one) => one.branch);
+}

@@ -14,12 +14,14 @@ import {
   uploadRecords,
   includedRecords,
 } from '../records.ts';
+import { runningChoices } from '../running-choices.ts';
 
 /** What the server remembers about the code of an application. */
 export function knownCode(queries: Queries, project: string, withRollback: boolean): KnownCode {
   const table = tableOf(queries);
   const source = table.get(sourceRecords, project) ?? table.get(uploadRecords, project);
-  const { files = [], profiles = [], trialMs, url } = source?.settings ?? {};
+  const { files = [], profiles = [] } = source?.settings ?? runningChoices(queries, project);
+  const { trialMs, url } = source?.settings ?? {};
   const remotes = url === undefined ? [] : [sha256Hex(remoteName(url))];
   return {
     files,
@@ -41,7 +43,7 @@ export function storeOrigin(table: RecordTable, project: string, deployed: CodeO
   });
 }
 
-function storedOrigin(table: Pick<RecordTable, 'get'>, project: string): CodeOrigin {
+export function storedOrigin(table: Pick<RecordTable, 'get'>, project: string): CodeOrigin {
   const stored = table.get(originRecords, project);
   // A leader of version 0.6 leaves this record behind when it removes an application.
   return stored !== null && stored.sourceId === table.get(uploadRecords, project)?.id

@@ -217,7 +217,7 @@ function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
 async function* checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
   yield* movedVolumeWarnings(plan.context, pinned(plan));
   if (plan.deployment.commit !== undefined && !plan.isDryRun)
-    yield* (await import('../hidden-builds.ts')).hiddenBuildWarnings(plan.context, pinned(plan));
+    yield* (await import('../rebuild-warnings.ts')).rebuildWarnings(plan.context, pinned(plan));
 }
 
 function optionsOf({ caller, checked, isDryRun }: DeploymentPlan): CheckOptions {

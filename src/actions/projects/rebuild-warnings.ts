@@ -1,0 +1,81 @@
+import { join } from 'node:path';
+import { isWithin, relativePath } from '../../base/absolute-path.ts';
+import { isEqual } from '../../base/record.ts';
+import { anonymousTargets } from '../../cluster/decide/locations/mounts.ts';
+import type { Engine } from '../../engine/engine.ts';
+import type { PreparedDeployment } from '../../model/deployment.ts';
+import type { ImageInfo } from '../../model/container.ts';
+import type { ServiceObject } from '../../model/objects.ts';
+import type { Service } from '../../model/project.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import { dirPathInside } from '../../os/rootfs.ts';
+import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
+import type { ManagerContext } from '../context.ts';
+
+/** A service whose image a run has built again. */
+type Rebuilt = {
+  readonly present: ServiceObject;
+  readonly spec: Service;
+  readonly before: ImageInfo;
+  readonly next: ImageInfo;
+};
+
+/** Warns where a new build and the volumes of its service don't fit. It can only look at the images that this node has. */
+export async function* rebuildWarnings(
+  { queries, engine }: ManagerContext,
+  { project, images = {} }: PreparedDeployment,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  for (const present of queries.services(project.name)) {
+    const [spec, beforeId, nextId] = [
+      project.services[present.name],
+      present.image?.id,
+      images[present.name]?.id,
+    ];
+    if (spec?.build === undefined || beforeId == null || nextId == null || nextId === beforeId) continue;
+    const [before, next] = [await engine.images.get(beforeId), await engine.images.get(nextId)];
+    if (before === null || next === null) continue;
+    const rebuilt = { present, spec, before, next };
+    for (const message of [...strandedVolumes(rebuilt), ...(await hiddenFiles(engine, rebuilt))])
+      yield { kind: 'warning', code: 'CLUSTER_DATA_HIDDEN', message };
+  }
+}
+
+/** Names the volumes that stay in the former working directory, where a relative path no longer finds them. */
+function strandedVolumes({ present: { name, projectName }, spec, before, next }: Rebuilt): string[] {
+  const [from = '/', to = '/'] = [before, next].map(
+    ({ config }) => spec.working_dir || config.workingDir || '/',
+  );
+  return (from === '/' ? [] : (spec.volumes ?? []))
+    .flatMap(({ type, source, target = '' }) => (type === 'volume' && source ? target : []))
+    .filter((target) => isWithin(from, target) && !isWithin(to, target))
+    .map(
+      (target) =>
+        `${name} now works in ${to}, but its volume stays at ${target}. If it looks for those files in ` +
+        `${join(to, relativePath(from, target))}, change the mount in the compose file, ` +
+        `or in the override file: flotilla override show -p ${projectName}`,
+    );
+}
+
+/** Names the new files that the container won't see, because it inherits an anonymous volume in their place. */
+async function hiddenFiles(engine: Engine, { present, spec, before, next }: Rebuilt): Promise<string[]> {
+  // A container that starts beside the former one gets new volumes.
+  if (spec.deploy?.update_config?.order === 'start-first') return [];
+  const former = anonymousTargets(present.spec, before.config);
+  const messages: string[] = [];
+  for (const target of anonymousTargets(spec, next.config).filter((one) => former.includes(one)))
+    if (!isEqual(await measureIn(engine, before.id, target), await measureIn(engine, next.id, target)))
+      messages.push(
+        `the build has changed files in ${target}, but ${present.name} keeps those of its anonymous volume there. ` +
+          (anonymousTargets(spec, undefined).includes(target)
+            ? 'If that volume has no data, remove it from the compose file'
+            : 'The image declares that volume, so put the files elsewhere, or mount them from your project'),
+      );
+  return messages;
+}
+
+function measureIn(engine: Engine, imageId: string, dir: string): Promise<TreeSize | undefined> {
+  return engine.withImageFiles(imageId, async (mounted) => {
+    const path = dirPathInside(mounted, dir);
+    return path === null ? undefined : (await measureTrees([path])).get(path);
+  });
+}

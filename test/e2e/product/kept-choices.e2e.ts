@@ -1,0 +1,85 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type GitServer, startGitServer } from '../git-server.ts';
+import { needDebian } from '../programs.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+// An application keeps its compose files when its code begins to arrive in another way.
+let world: World, server: GitServer;
+useWorld((made) => void (world = made), 180_000);
+
+beforeAll(async () => {
+  await needDebian('git=git', 'restic=restic');
+  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
+  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
+  server = await startGitServer(join(world.dir, 'git'));
+}, 120_000);
+afterAll(async () => {
+  server?.close();
+  for (const app of ['shop', 'part', 'site']) await world.run(`app rm --force -p ${app}`.split(' '));
+}, 90_000);
+
+/** Runs a command in a directory of a repository, and returns its output. */
+async function type(dir: string, line: string, code = 0): Promise<string> {
+  const ran = await world.run(line.split(' '), { cwd: join(world.dir, 'git', dir) });
+  expect(ran.code, ran.stdout + ran.stderr).toBe(code);
+  return ran.stdout + ran.stderr;
+}
+const idle = (WHO: string) => ({
+  image: 'busybox',
+  command: 'sleep 1d',
+  stop_signal: 'KILL',
+  environment: { WHO },
+});
+const fileOf = (services: object) => JSON.stringify({ services });
+const who = async (app: string) =>
+  /WHO=(.*)/.exec(await type('.', `compose -p ${app} exec -T web env`))[1];
+
+test('after `git rm`, and after a restore, `deploy` has the same files and leaves the test out', async () => {
+  const { url, push } = await server.repository('shop');
+  await push({
+    'compose.yaml': fileOf({ web: idle('laptop'), test: { image: 'busybox', command: 'true' } }),
+    'live.yaml': fileOf({ web: idle('live') }),
+  });
+  await type('shop', `git add shop ${url} --poll 0 -f compose.yaml -f live.yaml --test test`);
+  await type('shop', 'git logs --follow shop');
+  await type('.', 'compose -p shop backup --init');
+  for (const lines of [['git rm shop'], ['app rm --force -p shop', 'backup restore -p shop']]) {
+    for (const line of lines) await type('.', line);
+    await type('shop', 'deploy -p shop');
+    expect(await who('shop')).toBe('live');
+    expect(await type('.', 'ps -a')).not.toContain('shop-test');
+  }
+}, 240_000);
+
+test("a push does not replace the application of a subdirectory with the repository's top", async () => {
+  const { url, push } = await server.repository('mono');
+  await push({
+    'compose.yaml': fileOf({ web: idle('top') }),
+    'part/compose.yaml': fileOf({ web: idle('part') }),
+  });
+  await type('mono/part', 'deploy -p part');
+  await type('mono/part', `git add part ${url} --poll 0`);
+  const [hint] = /git update [^;]*/.exec(await type('.', 'git logs --follow part', 1));
+  for (const line of [hint, 'git sync part']) await type('.', line);
+  expect(await who('part')).toBe('part');
+});
+
+test("a generated application only changes to a subdirectory's compose file that builds it", async () => {
+  const { push } = await server.repository('site');
+  const Dockerfile = 'FROM busybox\nENV WHO=site\nSTOPSIGNAL KILL\nCMD ["sleep", "1d"]';
+  await push({ Dockerfile });
+  await type('site', 'deploy -p site');
+  for (const [build, expected] of [
+    ['.', 'site'],
+    ['..', 'file'],
+  ]) {
+    await push({
+      'ops/Dockerfile': Dockerfile,
+      'ops/compose.yaml': fileOf({ web: { build, environment: { WHO: 'file' } } }),
+    });
+    await type('site', 'deploy -p site');
+    expect(await who('site')).toBe(expected);
+  }
+});
