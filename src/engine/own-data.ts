@@ -82,7 +82,7 @@ export async function saveOwnData(
           const root = openRootfs(inVolume?.mountpoint ?? mounted);
           await copyUp(
             { root, target: inVolume?.dir ?? target },
-            { dir, to: join(dir, '_data'), only },
+            { dir, to: join(dir, '_data'), only, isShared: inVolume !== undefined },
           ).finally(() => closeRootfs(root));
         });
       await transfers.receiveBy(incoming, fill, new AbortController().signal);

@@ -259,7 +259,7 @@ export type TaskObject = ObjectBase<'task'> & {
    * `restart`).
    */
   readonly isDone: boolean;
-  /** The start of the last run that a reboot has ended, and that its restart policy has not followed with another. */
+  /** The `startedMs` of the run that a reboot has ended, if it was not restarted. */
   readonly rebootedRunMs?: number;
   /** The grace period for stopping it, if a command set one. */
   readonly stopGraceMs: number | null;

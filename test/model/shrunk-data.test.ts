@@ -25,12 +25,18 @@ test.for([
 ])(
   'a log of Redis that %s, and has number %i instead of 3, is a loss: %s',
   async ([, number, isLoss]) => {
-    const [before, now] = [await redisWith(3, 2e6), await redisWith(number, 90)];
+    const [before, now] = [await redisWith(3, 2e6), await redisWith(number, 9_000)];
     expect([isEmptied(before, now), hasAlarm(before, now)]).toEqual([isLoss, isLoss]);
   },
 );
 
-test('a dump is only compared with a dump', () => {
+test('a rewritten log excuses neither an empty Redis nor the loss of other files', async () => {
+  const before = await redisWith(3, 2e6);
+  expect(hasAlarm(before, await redisWith(4, 200))).toBe(true);
+  expect(hasAlarm({ ...before, fileCount: 900 }, await redisWith(4, 9_000))).toBe(true);
+});
+
+test('a dump is not compared with former files', () => {
   const small = { sizeBytes: 7e3, isDump: true };
   expect(hasAlarm({ sizeBytes: 48e6 }, small)).toBe(false);
   expect(hasAlarm({ sizeBytes: 48e6, isDump: true }, small)).toBe(true);

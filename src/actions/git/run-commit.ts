@@ -364,7 +364,11 @@ export class CommitRun {
       (await manager.records.edit((table) => undoSettlement(table, queries, { ...made, project })));
     if (made !== undefined && !isUndone)
       this.log.add('The override file keeps what --with and --volume have added');
-    if (this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
+    const release = this.#presentRelease();
+    // A service that stays on the new version needs the new options.
+    const isHeld =
+      release?.id === this.#releaseId && Object.keys(release?.failure?.held ?? {}).length > 0;
+    if (!isHeld && this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
       return this.log.add(
         'The server forgets the new options of this command: give them again with the next one',
       );

@@ -57,8 +57,9 @@ export async function getFiles(
   log.addLogins(logins);
   await checkout.take();
   const sizeBytes = await receiveUpload(sender, places, waiting);
-  if (sender.request.included === undefined) requireIncluded(parts, places);
-  const undoSettings = await sender.storeSettings();
+  const has = (path: string): boolean => new FilledPath(places.dir).entry(path) !== null;
+  if (sender.request.included === undefined) requireIncluded(parts, places.project, has);
+  const undoSettings = await sender.storeSettings(has);
   if (upload.of !== 'directory')
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
@@ -67,11 +68,8 @@ export async function getFiles(
 }
 
 /** Refuses an upload without the paths of `--include`, as a command of 0.6.0 sends it. Errors: DAEMON_BAD_REQUEST. */
-function requireIncluded({ queries }: Context, { project, dir }: Places): void {
-  const files = new FilledPath(dir);
-  const missing = queries
-    .record(includedRecords, project)
-    ?.value.find((one) => files.entry(one) === null);
+function requireIncluded({ queries }: Context, project: string, has: (path: string) => boolean): void {
+  const missing = queries.record(includedRecords, project)?.value.find((one) => !has(one));
   if (missing !== undefined)
     throw badRequest(
       `${project} is deployed with --include ${missing}, but this command has not sent that path`,

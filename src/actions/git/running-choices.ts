@@ -4,17 +4,24 @@ import { workingRevision } from '../../cluster/decide/releases/begin-release.ts'
 import { sourceOfRevision } from '../../cluster/decide/revisions/kept-source.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { generatedFileOf } from '../../model/generated-keys.ts';
+import { runRecords } from '../../model/git.ts';
+import { sourceRecords, uploadRecords } from './records.ts';
 import { storedAppOptions } from '../revisions/app-options.ts';
 import { variablesOf } from '../revisions/variables.ts';
 
 /**
  * Finds the `--file` and `--profile` that a run has given the running revision. The first `deploy` goes on with them if
- * their record is gone, as after `git rm`, or after a restore on another server.
+ * their record is gone, as after `git rm`, or after a restore on another server. Otherwise, this finds nothing.
  */
 export function runningChoices(
   queries: Queries,
   project: string,
 ): Pick<GitSettings, 'files' | 'profiles'> {
+  const { files: named, profiles: enabled } =
+    queries.record(uploadRecords, project)?.value.settings ?? {};
+  const hasDeployed =
+    queries.record(runRecords, project)?.value.some((one) => one.state === 'deployed') === true;
+  if (hasDeployed || (named ?? enabled ?? queries.record(sourceRecords, project)) !== null) return {};
   const revision = workingRevision(queries.view(), project);
   const source = revision && sourceOfRevision(queries.view(), revision);
   if (source == null || revision?.commit === undefined || generatedFileOf(source) !== undefined)

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { isWithin, relativePath } from '../../base/absolute-path.ts';
 import { isEqual } from '../../base/record.ts';
+import { filledTargetsOf } from '../../cluster/decide/harms/covered-data.ts';
 import { anonymousTargets } from '../../cluster/decide/locations/mounts.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
@@ -18,13 +19,17 @@ type Rebuilt = {
   readonly spec: Service;
   readonly before: ImageInfo;
   readonly next: ImageInfo;
+  /** The targets of the new volumes that get the former files. */
+  readonly filled: readonly string[];
 };
 
 /** Warns where a new build and the volumes of its service don't fit. It can only look at the images that this node has. */
 export async function* rebuildWarnings(
   { queries, engine }: ManagerContext,
-  { project, images = {} }: PreparedDeployment,
+  deployment: PreparedDeployment,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
+  const { project, images = {} } = deployment;
+  const filled = filledTargetsOf(queries.view(), deployment);
   for (const present of queries.services(project.name)) {
     const [spec, beforeId, nextId] = [
       project.services[present.name],
@@ -34,7 +39,7 @@ export async function* rebuildWarnings(
     if (spec?.build === undefined || beforeId == null || nextId == null || nextId === beforeId) continue;
     const [before, next] = [await engine.images.get(beforeId), await engine.images.get(nextId)];
     if (before === null || next === null) continue;
-    const rebuilt = { present, spec, before, next };
+    const rebuilt = { present, spec, before, next, filled: filled.get(present.name) ?? [] };
     for (const message of [...strandedVolumes(rebuilt), ...(await hiddenFiles(engine, rebuilt))])
       yield { kind: 'warning', code: 'CLUSTER_DATA_HIDDEN', message };
   }
@@ -57,16 +62,21 @@ function strandedVolumes({ present: { name, projectName }, spec, before, next }:
 }
 
 /** Names the new files that the container won't see, because it inherits an anonymous volume in their place. */
-async function hiddenFiles(engine: Engine, { present, spec, before, next }: Rebuilt): Promise<string[]> {
+async function hiddenFiles(
+  engine: Engine,
+  { present, spec, before, next, filled }: Rebuilt,
+): Promise<string[]> {
   // A container that starts beside the former one gets new volumes.
   if (spec.deploy?.update_config?.order === 'start-first') return [];
   const former = anonymousTargets(present.spec, before.config);
   const messages: string[] = [];
-  for (const target of anonymousTargets(spec, next.config).filter((one) => former.includes(one)))
+  for (const target of [...anonymousTargets(spec, next.config), ...filled].filter((one) =>
+    former.includes(one),
+  ))
     if (!isEqual(await measureIn(engine, before.id, target), await measureIn(engine, next.id, target)))
       messages.push(
-        `the build has changed files in ${target}, but ${present.name} keeps those of its anonymous volume there. ` +
-          (anonymousTargets(spec, undefined).includes(target)
+        `the build has new files in ${target}, but ${present.name} keeps those of its anonymous volume there. ` +
+          (anonymousTargets(present.spec, undefined).includes(target)
             ? 'If that volume has no data, remove it from the compose file'
             : 'The image declares that volume, so put the files elsewhere, or mount them from your project'),
       );

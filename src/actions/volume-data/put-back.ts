@@ -124,7 +124,7 @@ async function targetFor(
   return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
 }
 
-/** Names the service of a kept anonymous volume. If that was renamed, it is among those that its removal has added. */
+/** Names the service of a kept anonymous volume. After a rename, it names those that the same deployment has added. */
 function heirsOf(
   { queries }: ManagerContext,
   { projectName, service, kept }: Readonly<Record<'projectName' | 'service' | 'kept', string>>,

@@ -59,6 +59,11 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const owner = parent === null ? projectName : `${parent} --for previews`;
   const loaded = yield* loadCheckout(source, [], { owner, client });
   yield* describeFiles(job, loaded, parent ?? projectName);
+  for (const name of job.formerTests ?? [])
+    yield {
+      kind: 'note',
+      text: `A service called ${name} is left out, because it was the repository's test`,
+    };
   // A test that has no variables gets an empty `.env`, where the application gets its own.
   const forTest = {
     ...source,

@@ -7,6 +7,21 @@ import { startChild } from '../../os/spawn.ts';
 import { listDirSync, statFileSync } from '../../os/sync-files.ts';
 import type { ImageDir } from './image-owner.ts';
 
+type Copying = {
+  readonly dir: string;
+  readonly to: string;
+  readonly only?: readonly string[] | undefined;
+  /** Containers may change the source meanwhile. */
+  readonly isShared?: boolean;
+};
+
+const tar = 'tar --numeric-owner --xattrs "--xattrs-include=*" -f -';
+/**
+ * NOTE: cp walks by path, so a link in place of a directory could lead it to the host's files. GNU tar opens each entry
+ * below the descriptor of its parent, and follows no link.
+ */
+const sharedScript = `{ cd /proc/self/fd/3 && ${tar} -cS . || kill $$; } | ${tar} -xp -C "$0"`;
+
 /**
  * Copies the image's directory, with owners, modes and times, to `to` in the volume's own directory `dir`. A crash
  * leaves nothing there, or everything. The source is read through a descriptor in the container's root.
@@ -14,11 +29,7 @@ import type { ImageDir } from './image-owner.ts';
  */
 export async function copyUp(
   { root, target }: ImageDir,
-  {
-    dir,
-    to,
-    only,
-  }: { readonly dir: string; readonly to: string; readonly only?: readonly string[] | undefined },
+  { dir, to, only, isShared = false }: Copying,
 ): Promise<void> {
   const source = openDirInside(root, target);
   if (source === null) return;
@@ -28,9 +39,9 @@ export async function copyUp(
     await ensureDir(fresh, 0o755);
     const some = 'cd /proc/self/fd/3 && xargs -0 cp -a --parents -t "$0" && chown --reference=. "$0"';
     const argv =
-      only === undefined
+      only === undefined && !isShared
         ? ['cp', '-a', '--reflink=auto', '/proc/self/fd/3/.', fresh]
-        : ['sh', '-c', some, fresh];
+        : ['sh', '-c', isShared ? sharedScript : some, fresh];
     const child = startChild(argv, {
       stdio: [only === undefined ? 'ignore' : 'pipe', 'ignore', 'pipe', source],
     });
@@ -44,7 +55,7 @@ export async function copyUp(
     if (code !== 0)
       throw new AppError({
         code: 'ENGINE_MOUNT_TARGET',
-        message: `the image's files at ${target} can't be copied into the volume: ${complaint.trim()}`,
+        message: `the ${isShared ? '' : "image's "}files at ${target} can't be copied into the volume: ${complaint.trim()}`,
       });
     await renameDurable(fresh, to);
   } finally {

@@ -15,6 +15,9 @@ export const dataSize = object({
 const startedOverFilesMin = 20;
 /** Files that were all written within this time may be generated, such as assets that each deployment copies. */
 const atOnceMsMax = 5_000;
+/** A place with more files has other data beside Redis. */
+const redisFilesMax = 8;
+const emptyRedisBytesMax = 1024;
 
 /**
  * At most a tenth of the bytes or of the files is left, however small the data was. Programs often create a few new
@@ -34,7 +37,8 @@ export function isEmptied(before: DataSize, now: DataSize): boolean {
  * number that each rewrite raises, and that begins at 1 in an empty directory.
  */
 export function isCompacted(before: DataSize, now: DataSize): boolean {
-  return (now.modified?.logNumber ?? 0) > (before.modified?.logNumber ?? Infinity);
+  const isRewritten = (now.modified?.logNumber ?? 0) > (before.modified?.logNumber ?? Infinity);
+  return isRewritten && (before.fileCount ?? 0) <= redisFilesMax && now.sizeBytes > emptyRedisBytesMax;
 }
 
 /** A database fills an emptied volume at once, so the only sign of the loss is that no former file is left. */

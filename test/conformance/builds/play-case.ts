@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { World } from '../../e2e/product/world.ts';
+import { daemonLog, type World } from '../../e2e/product/world.ts';
 import { buildArguments } from './build-arguments.ts';
 import type { BuildCase, BuildFlags, Expected } from './build-case.ts';
 import { describeImage } from './describe-image.ts';
@@ -113,6 +113,8 @@ async function build(one: BuildCase, flags: BuildFlags, place: Place): Promise<B
     ['build', '-t', tag, ...words, flags.stdin === undefined ? (flags.context ?? context) : '-'],
     { env, cwd: dir, ...(stdin === undefined ? {} : { input: stdin }) },
   );
+  if (ran.stderr.includes('BASE_INTERNAL'))
+    throw new Error(ran.stderr + daemonLog(join(world.dir, 'root')));
   if (ran.code !== 0) return { outcome: { ok: false, error: failureIn(ran.stderr) }, images: new Map() };
   return { outcome: { ok: true }, images: new Map([[tag, await savedImage(tag, place)]]) };
 }

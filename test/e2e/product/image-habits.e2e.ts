@@ -34,7 +34,7 @@ test('a run says when an anonymous volume hides files of its build', async () =>
   app.write({ page: 'second' });
   expect(await app.ok('deploy')).not.toContain('/modules, but');
   app.write({ library: 'second' });
-  expect(await app.ok('deploy')).toContain('has changed files in /modules, but');
+  expect(await app.ok('deploy')).toContain('has new files in /modules, but');
   app.write({ 'compose.yaml': 'services: {web: {build: ., stop_signal: KILL}}' });
   await app.ok('deploy');
   expect(await app.ok('exec -p app web cat /modules/library')).toContain('second');

@@ -286,7 +286,7 @@ function pidOf(file: string): number | null {
   return existsSync(file) ? Number(readFileSync(file, 'utf8')) || null : null;
 }
 
-function daemonLog(rootDir: string): string {
+export function daemonLog(rootDir: string): string {
   const file = join(rootDir, 'daemon.log');
   return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(-15).join('\n') : '';
 }

@@ -15,7 +15,6 @@ import { urlsOfApplication } from '../previews/actions.ts';
 import { checkApplicationName, checkFiles } from '../put-source.ts';
 import { readLog } from '../read-log.ts';
 import { requestRun, uploadRecords } from '../records.ts';
-import { runningChoices } from '../running-choices.ts';
 import { type Sender, senderKey } from './senders.ts';
 import { checkChoice, storeSettings } from './upload-settings.ts';
 import { usualTrialMs } from '../../../model/revisions/trial.ts';
@@ -44,7 +43,7 @@ export async function* deployUpload(
   const sender: Sender = {
     request: body,
     tell: (event) => queue.push(event),
-    storeSettings: () => storeSettings(context, input),
+    storeSettings: (has) => storeSettings(context, input, has),
     signal,
   };
   runner.senders.set(key, sender);
@@ -98,11 +97,7 @@ function queueRun(context: ManagerContext, input: Input, user: string): Promise<
     if (table.get(uploadRecords, project) === null)
       table.put(uploadRecords, project, {
         id: sourceId,
-        settings: {
-          ...runningChoices(context.queries, project),
-          skipsOverride: true,
-          trialMs: usualTrialMs,
-        },
+        settings: { skipsOverride: true, trialMs: usualTrialMs },
       });
     return requestRun(table, project, { ...origin, trigger: 'sync', user, createdMs: clock.nowMs() });
   });

@@ -20,8 +20,12 @@ import { runningChoices } from '../running-choices.ts';
 export function knownCode(queries: Queries, project: string, withRollback: boolean): KnownCode {
   const table = tableOf(queries);
   const source = table.get(sourceRecords, project) ?? table.get(uploadRecords, project);
-  const { files = [], profiles = [] } = source?.settings ?? runningChoices(queries, project);
-  const { trialMs, url } = source?.settings ?? {};
+  const {
+    files = [],
+    profiles = [],
+    trialMs,
+    url,
+  } = { ...source?.settings, ...runningChoices(queries, project) };
   const remotes = url === undefined ? [] : [sha256Hex(remoteName(url))];
   return {
     files,

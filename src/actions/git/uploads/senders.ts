@@ -9,7 +9,7 @@ export type Sender = {
   readonly request: UploadRequest;
   readonly tell: (event: UploadEvent) => Promise<void>;
   /** Stores the options of the upload. Its run calls this once the files have arrived, so no earlier run gets them. */
-  readonly storeSettings: () => Promise<UndoSettings | undefined>;
+  readonly storeSettings: (has: (path: string) => boolean) => Promise<UndoSettings | undefined>;
   /** Aborted when the connection ends. */
   readonly signal: AbortSignal;
   /** Hands the files to the run, and resolves when that has read them or given up. Only set while the run waits. */

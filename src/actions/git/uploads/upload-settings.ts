@@ -8,6 +8,7 @@ import type { ManagerContext } from '../../context.ts';
 import { editAppOptions } from '../../revisions/app-options.ts';
 import { checkSettingsSize } from '../put-source.ts';
 import { includedRecords, sourceRecords, uploadRecords } from '../records.ts';
+import { runningChoices } from '../running-choices.ts';
 import type { UndoSettings } from './senders.ts';
 
 type Input = { readonly project: string; readonly body: UploadRequest };
@@ -28,14 +29,20 @@ export function checkChoice({ queries }: ManagerContext, { project, body }: Inpu
   }
 }
 
-/** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
+/**
+ * Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes.
+ * `has`: whether the upload has a file.
+ */
 export async function storeSettings(
   context: ManagerContext,
   input: Input,
+  has: (path: string) => boolean,
 ): Promise<UndoSettings | undefined> {
   const { records, queries } = context;
   const { project, body } = input;
-  const { files, profiles, trialMs, options, included } = body;
+  const running = runningChoices(queries, project);
+  const former = (running.files ?? []).every(has) && body.options?.dir === undefined ? running : {};
+  const { files = former.files, profiles = former.profiles, trialMs, options, included } = body;
   if ((files ?? profiles ?? trialMs ?? options ?? included) === undefined) return undefined;
   const given = {
     ...(files && { files }),

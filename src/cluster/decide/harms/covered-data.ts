@@ -1,5 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
+import { databaseOf } from '../../../model/data/database-server.ts';
 import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import { keepDataKey } from '../../../model/generated-keys.ts';
@@ -31,6 +32,9 @@ export function filledTargets(change: ComparedChange, service: ServiceObject): s
   const spec = next.get(service.name);
   if (spec === undefined || spec.image !== service.spec.image) return [];
   if ((spec[keepDataKey] ?? !onlyWarns(deployment)) !== true) return [];
+  const isRebuilt =
+    spec.build !== undefined && deployment.images?.[service.name]?.id !== service.image?.id;
+  if (isRebuilt && databaseOf(factsOf(view, service))?.isServer === true) return [];
   const [task, second] = tasksOfService(view, service.id).filter((one) => !isLeaving(one));
   const node = get(view, 'node', task?.nodeId ?? '');
   if (second !== undefined || node?.status !== 'ready' || !supports(node, 'comparedChanges')) return [];
@@ -94,6 +98,11 @@ function canBeFilled(
   nodeId: string,
 ): boolean {
   if (mount.type !== 'volume' || mount.volume?.nocopy === true || mount.volume?.subpath) return false;
+  // Another writer would go on in the former place.
+  const writers = present.filter((one) =>
+    placesWritten(view, one).some((place) => place.source === source),
+  );
+  if (mount.read_only === true || writers.length > 1) return false;
   const former = allOf(view, 'volume').find((one) => one.name === source?.split('/')[0]);
   const isPlain = source === null || (former !== undefined && Object.keys(former.options).length === 0);
   const [{ project }, key] = [deployment, mount.source ?? ''];
@@ -103,6 +112,7 @@ function canBeFilled(
     (one) =>
       one.key === key &&
       one.nodeId === nodeId &&
+      one.createdMs > (history.at(-1)?.createdMs ?? Infinity) &&
       Object.keys(one.options).length === 0 &&
       versions.every(({ refs }) => refs.volumes[key] !== one.id),
   );

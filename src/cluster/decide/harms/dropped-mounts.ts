@@ -61,7 +61,7 @@ function asDropped(
 export function droppedMounts(change: ComparedChange): Harm[] {
   return droppedMountsOf(change).flatMap((dropped): Harm | [] => {
     const { service, from } = dropped;
-    const path = `services.${service.name}.volumes`;
+    const path = `services.${service.name}.volumes[${from.target}]`;
     if (!change.spared.includes(path) && !hasData(change, dropped)) return [];
     const message =
       `without its present mount at ${from.target}, ` +

@@ -3,6 +3,8 @@ import type { Service } from '../../../model/project.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { tasksOfService } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
+import { coveredData } from './covered-data.ts';
+import { withPresentService } from './hidden-data.ts';
 import { placesLeftBy } from './data-switches.ts';
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange, Harm } from './change.ts';
@@ -16,19 +18,28 @@ export function newLogReadersOf(change: ComparedChange): TaskObject[] {
     .filter((one) => readsLog(next.get(one.name)) && !readsLog(one.spec))
     .filter(
       (one) =>
-        databaseOf(factsOf(view, one))?.family === 'redis' && placesLeftBy(change, one).length === 0,
+        databaseOf(factsOf(view, one))?.family === 'redis' &&
+        placesLeftBy(change, one).length + coveredData(change, one).length === 0,
     )
     .flatMap((one) => tasksOfService(view, one.id).find((task) => isReady(task, one)) ?? []);
 }
 
-/** Finds those of them that have keys, but no log yet. */
-export function ignoredDumps({ deployment: { project, harmFacts } }: ComparedChange): Harm[] {
-  return (harmFacts?.withUnloggedKeys ?? []).map((name) => ({
-    code: 'CLUSTER_DATA_HIDDEN',
-    path: `services.${name}.command`,
-    message: `with --appendonly yes, ${name} starts empty, and then overwrites the dump that has its keys`,
-    hint:
-      'first let the running server write its log: ' +
-      `flotilla exec -p ${project.name} ${name} redis-cli config set appendonly yes`,
-  }));
+/** Finds those of them that have keys, but no log yet. A rollback spares them. */
+export function ignoredDumps({ view, deployment, present, isRollbackOf }: ComparedChange): Harm[] {
+  const names = deployment.harmFacts?.withUnloggedKeys ?? [];
+  return present
+    .filter((one) => names.includes(one.name))
+    .map((service) => {
+      const { name, projectName } = service;
+      const path = `services.${name}`;
+      return {
+        code: 'CLUSTER_DATA_HIDDEN',
+        path,
+        message: `with --appendonly yes, ${name} starts empty, and then overwrites the dump that has its keys`,
+        hint:
+          'first let the running server write its log, and give redis-cli the password if it needs one: ' +
+          `flotilla exec -p ${projectName} ${name} redis-cli config set appendonly yes`,
+        spare: isRollbackOf(path) ? (one) => withPresentService(view, one, service) : undefined,
+      };
+    });
 }
