@@ -23,7 +23,7 @@ type Rebuilt = {
   readonly filled: readonly string[];
 };
 
-/** Warns where a new build and the volumes of its service don't fit. It can only look at the images that this node has. */
+/** Warns where a new build and the volumes of its service don't fit. It only sees the images of this node. */
 export async function* rebuildWarnings(
   { queries, engine }: ManagerContext,
   deployment: PreparedDeployment,

@@ -155,7 +155,7 @@ export function nameOf({ host, path }: AssignedRoute): string {
   return `${host}${path === '/' ? '' : path}`;
 }
 
-/** Whether visitors should reach it. Not if a command has stopped it or scaled it to 0, or while a backup or a move holds its data. */
+/** Whether visitors should reach it. Not after `stop`, at scale 0, or while a backup or a move holds its data. */
 function isMeantToServe(view: View, service: ServiceObject): boolean {
   const isWanted = (task: TaskObject): boolean => !isLeaving(task) && holdOn(view, task) == null;
   return service.desired === 'running' && tasksOfService(view, service.id).some(isWanted);

@@ -55,7 +55,9 @@ export async function copyUp(
     if (code !== 0)
       throw new AppError({
         code: 'ENGINE_MOUNT_TARGET',
-        message: `the ${isShared ? '' : "image's "}files at ${target} can't be copied into the volume: ${complaint.trim()}`,
+        message:
+          `the ${isShared ? '' : "image's "}files at ${target} ` +
+          `can't be copied into the volume: ${complaint.trim()}`,
       });
     await renameDurable(fresh, to);
   } finally {

@@ -209,7 +209,7 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   });
 }, 240_000);
 
-test('the rows in an anonymous volume keep their password, outlast a prune, and follow into a named volume', async () => {
+test('rows in an anonymous volume keep their password, outlast a prune, and follow into a named one', async () => {
   const named = blogOn('first', 1);
   const anonymous = { 'compose.yaml': named['compose.yaml'].replace(/ +volumes.*\n/, '') };
   const notes = laptopOf(world, 'notes', anonymous, { seenAt: '/srv' });

@@ -10,7 +10,8 @@ afterEach(() => world.run('compose -p app down -v -t 0'.split(' ')));
 
 test('Redis only gets --appendonly once it has a log with its keys', async () => {
   const fileWith = (flags: string) => ({
-    'compose.yaml': `services: {queue: {image: 'redis:8', command: redis-server ${flags}, healthcheck: {test: redis-cli ping, interval: 1s}}}`,
+    'compose.yaml': `services:
+  queue: {image: 'redis:8', command: redis-server ${flags}, healthcheck: {test: redis-cli ping, interval: 1s}}`,
   });
   const app = laptopOf(world, 'app', fileWith(''));
   await app.ok('deploy');

@@ -29,7 +29,7 @@ test('`deploy` builds and runs each version', async () => {
   await expect.poll(served).toBe('two');
 });
 
-test('a version that crashes after its deployment is taken back, also after a deployment that changes nothing', async () => {
+test('a version that crashes after its deployment is taken back, also after an unchanged `deploy`', async () => {
   const crashAtOrder = 'httpd -h /www; until wget -qO- db/order; do sleep 0.2; done; exit 3';
   laptop.write(imageOf('three', crashAtOrder));
   expect(await laptop.ok('deploy')).toContain('On trial');

@@ -9,7 +9,7 @@ import { placesLeftBy } from './data-switches.ts';
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange, Harm } from './change.ts';
 
-/** Lists a container of each Redis that keeps its volume and gets `--appendonly yes`, with which it only reads a log. */
+/** Lists a container of each Redis that keeps its volume and gets `--appendonly yes`, so that it only reads a log. */
 export function newLogReadersOf(change: ComparedChange): TaskObject[] {
   const { view, present, next } = change;
   const readsLog = (spec: Service | undefined): boolean =>
