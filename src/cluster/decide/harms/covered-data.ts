@@ -1,5 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
+import { derived } from '../../../base/derived.ts';
 import { databaseOf } from '../../../model/data/database-server.ts';
 import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
@@ -52,8 +53,10 @@ export function filledTargetsOf(view: View, deployment: PreparedDeployment): Map
 
 /** Warns of the added mounts that don't get the files which they hide. */
 export function coveredData(change: ComparedChange, service: ServiceObject): Harm[] {
-  return coversOf(change, service)
-    .filter(({ target }) => !filledTargets(change, service).includes(target))
+  const covers = coversOf(change, service);
+  const filled = new Set(covers.length === 0 ? [] : filledTargets(change, service));
+  return covers
+    .filter(({ target }) => !filled.has(target))
     .map(({ target, source }) => ({
       code: 'CLUSTER_DATA_HIDDEN',
       path: `services.${service.name}.volumes`,
@@ -72,13 +75,12 @@ function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover
   const [present = [], wanted = []] = [service.spec, next.get(service.name)].map((one) =>
     one?.volumes?.filter(hasSource),
   );
-  const added = wanted.filter((one) => !present.map(targetOf).includes(targetOf(one)));
+  const [before, after] = [new Set(present.map(targetOf)), new Set(wanted.map(targetOf))];
+  const added = wanted.filter((one) => !before.has(targetOf(one)));
   if (added.length === 0) return [];
   const anonymous = anonymousTargets(service.spec, factsOf(view, service).imageCommand);
   // A place that the service gives up is a switch, which data-switches.ts finds.
-  const staying = placesWritten(view, service).filter((one) =>
-    wanted.map(targetOf).includes(one.target),
-  );
+  const staying = placesWritten(view, service).filter((one) => after.has(one.target));
   const places = [...anonymous.map((target) => ({ target, source: null })), ...staying].sort(
     (a, b) => b.target.length - a.target.length,
   );
@@ -92,21 +94,16 @@ function coversOf({ view, next }: ComparedChange, service: ServiceObject): Cover
 }
 
 /** Whether the files are in a plain volume, and the mount is a whole one that has not been in use. */
-function canBeFilled(
-  { view, deployment, present, history }: ComparedChange,
-  { mount, source }: Cover,
-  nodeId: string,
-): boolean {
+function canBeFilled(change: ComparedChange, { mount, source }: Cover, nodeId: string): boolean {
+  const { view, deployment, history } = change;
   if (mount.type !== 'volume' || mount.volume?.nocopy === true || mount.volume?.subpath) return false;
+  const { writers, mountedIds } = usesOf(change);
   // Another writer would go on in the former place.
-  const writers = present.filter((one) =>
-    placesWritten(view, one).some((place) => place.source === source),
-  );
-  if (mount.read_only === true || writers.length > 1) return false;
-  const former = allOf(view, 'volume').find((one) => one.name === source?.split('/')[0]);
+  if (mount.read_only === true || (writers.get(source ?? '')?.length ?? 0) > 1) return false;
+  const formerName = source?.split('/')[0];
+  const former = allOf(view, 'volume').find((one) => one.name === formerName);
   const isPlain = source === null || (former !== undefined && Object.keys(former.options).length === 0);
   const [{ project }, key] = [deployment, mount.source ?? ''];
-  const versions = [...present, ...history.flatMap((one) => Object.values(versionsOf(view, one)))];
   // A failed deployment leaves its copy, which lacks what the service has written since.
   const isLeftover = volumesOfProject(view, project.name).some(
     (one) =>
@@ -114,7 +111,19 @@ function canBeFilled(
       one.nodeId === nodeId &&
       one.createdMs > (history.at(-1)?.createdMs ?? Infinity) &&
       Object.keys(one.options).length === 0 &&
-      versions.every(({ refs }) => refs.volumes[key] !== one.id),
+      !mountedIds.has(one.id),
   );
   return isPlain && (isLeftover || isNewLocalVolume(view, project, key));
 }
+
+/** The present writable mounts by their source, and the IDs of the volumes that any working revision has mounted. */
+const usesOf = derived(({ view, present, history }: ComparedChange) => {
+  const versions = [...present, ...history.flatMap((one) => Object.values(versionsOf(view, one)))];
+  return {
+    writers: Map.groupBy(
+      present.flatMap((one) => placesWritten(view, one)),
+      (one) => one.source,
+    ),
+    mountedIds: new Set(versions.flatMap(({ refs }) => Object.values(refs.volumes))),
+  };
+});

@@ -1,3 +1,5 @@
+import { withParents } from '../../../base/absolute-path.ts';
+import { derived } from '../../../base/derived.ts';
 import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
 import { isDataDir } from '../../../model/data/databases.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
@@ -66,7 +68,7 @@ export function codePlacedMsOf(view: View, service: ServiceObject, place: Writte
   return isKnown && placed?.hasFiles !== true ? null : placedMs;
 }
 
-function switchOf(
+export function switchOf(
   change: ComparedChange,
   service: ServiceObject,
   from: WrittenPlace,
@@ -129,14 +131,18 @@ export function successorOf(
 }
 
 /** Whether the change leaves nobody who writes to this place. */
-export function isAbandoned(
-  { view, deployment: { project } }: ComparedChange,
-  place: WrittenPlace,
-): boolean {
-  return Object.keys(project.services).every(
-    (name) => !touches(placesWrittenInFile(view, project, name), place),
-  );
+export function isAbandoned(change: ComparedChange, { source }: WrittenPlace): boolean {
+  const { written, above } = sourcesAfter(change);
+  return !above.has(source) && !withParents(source).some((one) => written.has(one));
 }
+
+/** The places that any service would write to, and the same with all their parents. */
+const sourcesAfter = derived(({ view, deployment: { project } }: ComparedChange) => {
+  const sources = Object.keys(project.services)
+    .flatMap((name) => placesWrittenInFile(view, project, name))
+    .map((one) => one.source);
+  return { written: new Set(sources), above: new Set(sources.flatMap(withParents)) };
+});
 
 /** Whether a service has written to a place in a revision. If it had another name then, all services count. */
 export function isWrittenIn(

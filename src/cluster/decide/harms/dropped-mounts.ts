@@ -9,7 +9,7 @@ import { placeText, type WrittenPlace } from '../locations/written-places.ts';
 import type { ComparedChange, Harm } from './change.ts';
 import {
   codePlacedMsOf,
-  dataSwitchesOf,
+  switchOf,
   isAbandoned,
   isWrittenIn,
   placesLeftBy,
@@ -43,15 +43,16 @@ function asDropped(
   const { view, next } = change;
   const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
   const mount = service.spec.volumes?.find(isThere);
-  if (mount === undefined || !isAbandoned(change, from)) return null;
+  const heir = next.get(service.name)?.volumes?.find((one) => isThere(one) && one.source);
+  if (mount === undefined || heir?.type === mount.type || !isAbandoned(change, from)) return null;
   const to = successorOf(change, service, from);
   if (to !== null) {
-    const isReturn = dataSwitchesOf(change).some((one) => one.from.source === from.source);
+    const isReturn = switchOf(change, service, from) !== null;
     return isReturn || to.isLocalPath === from.isLocalPath
       ? null
       : { service, from, mount, isReplaced: true };
   }
-  if (next.get(service.name)?.volumes?.some((one) => isThere(one) && one.source)) return null;
+  if (heir !== undefined) return null;
   const isOwn = mount.type === 'volume' || isProjectPath(view, service.projectName, from.source);
   const isOfDatabase = dataDirOf(factsOf(view, service), [from])?.mount === from.source;
   return isOwn && !isOfDatabase ? { service, from, mount, isReplaced: false } : null;
