@@ -5,6 +5,9 @@ import { admit } from '../../src/actions/projects/deployment/apply.ts';
 const gate = vi.hoisted(() => ({ admit: vi.fn() }));
 vi.mock('../../src/actions/policy/admit.ts', () => ({ currentGateOf: async () => gate }));
 vi.mock('../../src/actions/project-files/unlisted.ts', () => ({ keepFormerFiles: vi.fn(() => []) }));
+vi.mock('../../src/actions/projects/harm-facts.ts', () => ({
+  withPostgresVersions: async (_, one) => one,
+}));
 
 test('the running revision only gets its files once the policies have admitted the deployment', async () => {
   const plan = {

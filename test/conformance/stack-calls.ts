@@ -147,6 +147,8 @@ function ourService(view, name: string) {
   const { test, interval, timeout, start_period, start_interval, retries } = spec.healthcheck ?? {};
   const nanos = (text?: string) => (text === undefined ? undefined : Number(parseDuration(text).value));
   const policy = restartPolicyOf(spec);
+  // These two only differ for a stopped service, and Swarm can't stop one.
+  const condition = policy.condition.replace(/always|unless-stopped/, 'any');
   const labelOf = (volume: string) =>
     allOf(view, 'volume').find((one) => one.name === volume)?.labels[stackLabel] ?? '';
   const aliases = services.find((one) => one.id === service.id)?.aliases;
@@ -195,7 +197,7 @@ function ourService(view, name: string) {
       .sort(),
     constraints: spec.deploy.placement.constraints ?? [],
     memoryBytes: made.resources.memoryBytes ?? 0,
-    restart: `${policy.endsUnhealthy ? policy.condition.replace('always', 'any') : 'none'} ${policy.attemptsMax ?? 0}`,
+    restart: `${policy.endsUnhealthy ? condition : 'none'} ${policy.attemptsMax ?? 0}`,
   };
 }
 
