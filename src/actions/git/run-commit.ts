@@ -369,8 +369,8 @@ export class CommitRun {
     const isHeld =
       release?.id === this.#releaseId && Object.keys(release?.failure?.held ?? {}).length > 0;
     if (!isHeld && this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
-      return this.log.add(
-        'The server forgets the new options of this command: give them again with the next one',
+      this.log.add(
+        'The server forgets the new options that choose the code: --file, --profile and --dir',
       );
     if (!isUndone) return;
     const subject = { owner: project, isUpload: !isOfRepository(this.#run()) };

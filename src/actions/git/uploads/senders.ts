@@ -1,7 +1,7 @@
 import type { UploadEvent, UploadRequest } from '../../../api/uploads.ts';
 import type { RecordTable } from '../../../manager/records.ts';
 
-/** Puts back the options that an upload has replaced, unless they have changed since. false: it has changed nothing. */
+/** Puts back the --file, --profile and --dir that an upload has replaced. false: it has changed none of them. */
 export type UndoSettings = (table: RecordTable) => boolean;
 
 /** A `flotilla deploy` that is connected to this leader. */

@@ -1,9 +1,10 @@
+import type { GitSettings } from '../../../api/git.ts';
 import type { UploadRequest } from '../../../api/uploads.ts';
 import { badRequest } from '../../../base/bad-request.ts';
 import { isEqual } from '../../../base/record.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import type { RecordTable } from '../../../manager/records.ts';
-import type { Collection } from '../../../model/record.ts';
+import { appOptionRecords } from '../../../model/app-options.ts';
 import type { ManagerContext } from '../../context.ts';
 import { editAppOptions } from '../../revisions/app-options.ts';
 import { checkSettingsSize } from '../put-source.ts';
@@ -49,10 +50,10 @@ export async function storeSettings(
     ...(profiles && { profiles }),
     ...(trialMs !== undefined && { trialMs }),
   };
-  return records.edit((plain) => {
+  return records.edit((table) => {
     // The repository may have changed while the upload has waited.
     checkChoice(context, input);
-    const { table, undo } = undoable(plain);
+    const steps: UndoSettings[] = [];
     for (const sources of [uploadRecords, sourceRecords]) {
       const present = table.get(sources, project);
       if (present === null) continue;
@@ -60,28 +61,32 @@ export async function storeSettings(
       checkSettingsSize(source);
       table.put(sources, project, source);
     }
+    const before = table.get(uploadRecords, project)?.settings;
+    if ((files ?? profiles) !== undefined) steps.push((later) => restoreFiles(later, project, before));
+    const dir = table.get(appOptionRecords, project)?.dir ?? '';
+    if (options?.dir !== undefined)
+      steps.push((later) => {
+        if ((later.get(appOptionRecords, project)?.dir ?? '') === dir) return false;
+        editAppOptions(later, queries, { project, options: { dir } });
+        return true;
+      });
     if (included !== undefined) table.put(includedRecords, project, included);
     editAppOptions(table, queries, { project, options });
-    return undo;
+    return (later: RecordTable) => steps.map((step) => step(later)).includes(true);
   });
 }
 
-/** Wraps a table, so that a later edit can undo what is written to it. */
-function undoable(plain: RecordTable): { readonly table: RecordTable; readonly undo: UndoSettings } {
-  const steps: UndoSettings[] = [];
-  const write = <Value>(of: Collection<Value>, key: string, after: Value | null): void => {
-    const set = (table: RecordTable, value: Value | null): void =>
-      value === null ? table.remove(of, key) : table.put(of, key, value);
-    const before = plain.get(of, key);
-    set(plain, after);
-    steps.push((later) => {
-      const isDue = !isEqual(before, after) && isEqual(later.get(of, key), after);
-      if (isDue) set(later, before);
-      return isDue;
-    });
-  };
-  return {
-    table: { get: plain.get, put: write, remove: (of, key) => write(of, key, null) },
-    undo: (later) => steps.map((step) => step(later)).includes(true),
-  };
+/** Gives the uploads of an application their former compose files and profiles. false: they have those already. */
+function restoreFiles(
+  table: RecordTable,
+  project: string,
+  { files, profiles }: GitSettings = {},
+): boolean {
+  const present = table.get(uploadRecords, project);
+  if (present === null) return false;
+  const { files: _files, profiles: _profiles, ...others } = present.settings;
+  const settings = { ...others, ...(files && { files }), ...(profiles && { profiles }) };
+  if (isEqual(settings, present.settings)) return false;
+  table.put(uploadRecords, project, { ...present, settings });
+  return true;
 }
