@@ -127,7 +127,7 @@ export function forgetRuns(table: RecordTable, project: string): void {
     table.remove(one, project);
 }
 
-/** Removes the runs and what only a repository needs. What later uploads go by stays. */
+/** Removes the runs and what only a repository needs. The records that `flotilla deploy` needs stay. */
 export function forgetPushes(table: RecordTable, project: string): void {
   for (const run of table.get(runRecords, project) ?? []) table.remove(logRecords, logKey(project, run));
   for (const one of [runRecords, deliveryRecords, imageRecords, pauseRecords, followedTagRecords])

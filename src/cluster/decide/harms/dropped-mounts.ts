@@ -34,7 +34,7 @@ export function droppedMountsOf(change: ComparedChange): DroppedMount[] {
     );
 }
 
-/** null: the place stays in use, or another check reports it, as for a renamed volume or a database's directory. */
+/** Describes the mount of a place that a service leaves. null: the place stays in use, or another check reports it. */
 function asDropped(
   change: ComparedChange,
   service: ServiceObject,

@@ -24,7 +24,7 @@ export function newLogReadersOf(change: ComparedChange): TaskObject[] {
     .flatMap((one) => tasksOfService(view, one.id).find((task) => isReady(task, one)) ?? []);
 }
 
-/** Finds those of them that have keys, but no log yet. A rollback spares them. */
+/** Finds the Redis servers that would only read a log, and have keys but no log yet. A rollback spares them. */
 export function ignoredDumps({ view, deployment, present, isRollbackOf }: ComparedChange): Harm[] {
   const names = deployment.harmFacts?.withUnloggedKeys ?? [];
   return present
