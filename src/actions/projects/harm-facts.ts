@@ -4,6 +4,7 @@ import {
   readPostgresVersionsOnNode,
   tryLoginOnNode,
 } from '../../api/needs.ts';
+import { inParallel } from '../../base/in-parallel.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { changeOf } from '../../cluster/decide/harms/change.ts';
 import { type DataSwitch, dataSwitchesOf } from '../../cluster/decide/harms/data-switches.ts';
@@ -17,12 +18,17 @@ import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
+import type { Node } from '../node.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 
 type Parts = AskingParts & Pick<Context, 'queries'>;
 
+type LeftPlace = Pick<DataSwitch, 'service' | 'from'> & Partial<Pick<DataSwitch, 'to'>>;
+
 const answerMsMax = 15_000;
+/** A node starts a process for each place that it measures. */
+const measuredAtOnce = 16;
 
 /** Asks the nodes what the comparison of a change needs. A change that can do no harm asks nobody. */
 export async function findHarmFacts(
@@ -33,11 +39,7 @@ export async function findHarmFacts(
   const change = changeOf(parts.queries.view(), deployment);
   if (change === null) return undefined;
   const [uses, logins, unlogged] = await Promise.all([
-    Promise.all(
-      [...dataSwitchesOf(change), ...droppedMountsOf(change)].map((one) =>
-        measureBoth(parts, one, signal),
-      ),
-    ),
+    measureAll(parts, [...dataSwitchesOf(change), ...droppedMountsOf(change)], signal),
     Promise.all(
       loginChangesOf(change).map(async (one) => ((await isRejected(parts, one, signal)) ? one.key : [])),
     ),
@@ -49,7 +51,7 @@ export async function findHarmFacts(
   ]);
   return {
     askedMs: parts.clock.nowMs(),
-    uses: new Map(uses.flat()),
+    uses,
     rejectedLogins: logins.flat(),
     withUnloggedKeys: unlogged.flat(),
   };
@@ -91,9 +93,21 @@ export async function readPostgresVersions(
   return [...answersOf(results).values()].flatMap((one) => Object.entries(one));
 }
 
+async function measureAll(
+  parts: Parts,
+  places: readonly LeftPlace[],
+  signal: AbortSignal,
+): Promise<Map<string, DataUse>> {
+  const uses = new Map<string, DataUse>();
+  await inParallel(places, { atOnce: measuredAtOnce, signal }, async (place, stopped) => {
+    for (const [source, use] of await measureBoth(parts, place, stopped)) uses.set(source, use);
+  });
+  return uses;
+}
+
 async function measureBoth(
   parts: Parts,
-  { service, from, to }: Pick<DataSwitch, 'service' | 'from'> & Partial<Pick<DataSwitch, 'to'>>,
+  { service, from, to }: LeftPlace,
   signal: AbortSignal,
 ): Promise<[string, DataUse][]> {
   const { queries, clock } = parts;
@@ -129,18 +143,23 @@ function nodesWithData(
   return queries.all('node').filter(({ id }) => nodeIds.includes(id));
 }
 
-async function hasUnloggedKeys(
+/** Asks the node of a task. null: it gives no answer. */
+async function askNodeOf<Answer>(
   parts: Parts,
-  { nodeId, containerId }: TaskObject,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const [result] = await askNodes(parts, {
-    nodes: parts.queries.all('node').filter(({ id }) => id === nodeId),
-    msMax: answerMsMax,
-    signal,
-    ask: (node, late) => node.call(findUnloggedKeysOnNode, { body: { containerId } }, late),
-  });
-  return result?.kind === 'answer' && result.answer;
+  { task, signal }: { readonly task: TaskObject; readonly signal: AbortSignal },
+  ask: (node: Node, late: AbortSignal) => Promise<Answer>,
+): Promise<Answer | null> {
+  const nodes = parts.queries.all('node').filter(({ id }) => id === task.nodeId);
+  const [result] = await askNodes(parts, { nodes, msMax: answerMsMax, signal, ask });
+  return result?.kind === 'answer' ? result.answer : null;
+}
+
+async function hasUnloggedKeys(parts: Parts, task: TaskObject, signal: AbortSignal): Promise<boolean> {
+  const body = { containerId: task.containerId };
+  const answer = await askNodeOf(parts, { task, signal }, (node, late) =>
+    node.call(findUnloggedKeysOnNode, { body }, late),
+  );
+  return answer ?? false;
 }
 
 async function isRejected(
@@ -163,11 +182,8 @@ export async function tryLogin(
   // The official image of PostgreSQL trusts its loopback address.
   const host = task.attachments[0]?.ip ?? '127.0.0.1';
   const body = { containerId: task.containerId, family, host, ...login };
-  const [result] = await askNodes(parts, {
-    nodes: parts.queries.all('node').filter(({ id }) => id === task.nodeId),
-    msMax: answerMsMax,
-    signal,
-    ask: (node, late) => node.call(tryLoginOnNode, { body }, late),
-  });
-  return result?.kind === 'answer' ? result.answer : 'unclear';
+  const answer = await askNodeOf(parts, { task, signal }, (node, late) =>
+    node.call(tryLoginOnNode, { body }, late),
+  );
+  return answer ?? 'unclear';
 }

@@ -14,7 +14,7 @@ import { fetchLayer, shortDigest } from './fetch-layer.ts';
 import type { LayerFetcher } from './fetch-layer.ts';
 import type { ImageDocument } from './image-config.ts';
 import type { ImageRecord } from './image-index.ts';
-import { inParallel } from './in-parallel.ts';
+import { inParallel } from '../../base/in-parallel.ts';
 import { readLayerRecord } from './layer-record.ts';
 import type { Descriptor } from './manifest.ts';
 import { platformText } from './platform.ts';

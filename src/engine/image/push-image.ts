@@ -9,7 +9,7 @@ import type { ImageCore } from './image-core.ts';
 import type { ImageIndexState, ImageRecord } from './image-index.ts';
 import { sendableImage } from './image-manifest.ts';
 import type { SendableImage } from './image-manifest.ts';
-import { inParallel } from './in-parallel.ts';
+import { inParallel } from '../../base/in-parallel.ts';
 import type { BlobStore } from './layer-blob.ts';
 import type { Descriptor } from './manifest.ts';
 import { firstOf } from '../../os/registry-credentials.ts';
