@@ -63,15 +63,18 @@ export async function storeSettings(
     }
     const before = table.get(uploadRecords, project)?.settings;
     if ((files ?? profiles) !== undefined) steps.push((later) => restoreFiles(later, project, before));
-    const dir = table.get(appOptionRecords, project)?.dir ?? '';
-    if (options?.dir !== undefined)
+    if (included !== undefined) table.put(includedRecords, project, included);
+    const dirIn = (one: RecordTable): string => one.get(appOptionRecords, project)?.dir ?? '';
+    const formerDir = dirIn(table);
+    editAppOptions(table, queries, { project, options });
+    const ownDir = dirIn(table);
+    if (ownDir !== formerDir)
       steps.push((later) => {
-        if ((later.get(appOptionRecords, project)?.dir ?? '') === dir) return false;
-        editAppOptions(later, queries, { project, options: { dir } });
+        // Keeps a directory that someone else has set during the run.
+        if (dirIn(later) !== ownDir) return false;
+        editAppOptions(later, queries, { project, options: { dir: formerDir } });
         return true;
       });
-    if (included !== undefined) table.put(includedRecords, project, included);
-    editAppOptions(table, queries, { project, options });
     return (later: RecordTable) => steps.map((step) => step(later)).includes(true);
   });
 }
