@@ -1,4 +1,6 @@
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { needDebian } from '../programs.ts';
 import { laptopOf } from './laptop.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
@@ -22,7 +24,8 @@ beforeAll(async () => {
   await inside('mkdir /html/uploads; chown 33 /html/uploads; touch /html/uploads/a', 'old');
 }, 120_000);
 afterAll(async () => {
-  for (const app of ['site', 'wiki']) await world.run(`compose -p ${app} down -v -t 0`.split(' '));
+  for (const app of ['site', 'wiki', 'blog'])
+    await world.run(`compose -p ${app} down -v -t 0`.split(' '));
 });
 
 test('a renamed service gets its anonymous volume back by the hint, also after a prune', async () => {
@@ -114,4 +117,23 @@ test('a running container keeps a volume whose mount point the project has remov
   wiki.write({ ...withCode('false'), 'code/public/state/README': null });
   expect((await wiki.run('deploy')).code).toBe(1);
   expect(await inWiki('ls /code/public/state')).toBe('a\nb');
+});
+
+test('restored uploads still count as data, in a rollback and in a deployment', async () => {
+  await needDebian('restic=restic');
+  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
+  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
+  const blog = laptopOf(world, 'blog', wikiWith(''), { seenAt: '/srv' });
+  await blog.ok('deploy');
+  blog.write({ ...wikiWith('./uploads:/uploads'), 'uploads/.gitkeep': '' });
+  await blog.ok('deploy');
+  await world.ok('exec blog-web-1 touch /uploads/a'.split(' '));
+  await world.ok('compose -p blog backup --init'.split(' '));
+  await world.ok('backup restore -p blog'.split(' '));
+  await blog.ok('rollback -p blog');
+  expect((await world.ok('exec blog-web-1 ls /uploads'.split(' '))).stdout).toBe('a\n');
+  await world.ok('app rm --force -p blog'.split(' '));
+  await world.ok('backup restore -p blog'.split(' '));
+  blog.write(wikiWith(''));
+  expect(await blog.ok('deploy')).toContain('without its present mount at /uploads');
 });

@@ -62,10 +62,11 @@ export function codePlacedMsOf(view: View, service: ServiceObject, place: Writte
   const placed = get(view, 'project', projectName)?.placedFiles?.paths.find(
     (one) => one.path === place.source,
   );
-  // The time is 0 for files that a restore or version 0.5 has placed.
-  const placedMs = placed?.lists.at(-1)?.placedMs || Infinity;
-  const isKnown = placedMs !== Infinity && placed?.error === undefined;
-  return isKnown && placed?.hasFiles !== true ? null : placedMs;
+  const last = placed?.lists.at(-1);
+  if (placed === undefined || last === undefined) return Infinity;
+  // The list of a restore or of version 0.5 has the time 0. The next round of placing shows whether it has files.
+  const isKnown = placed.error === undefined && (last.placedMs > 0 || placed.round > 0);
+  return isKnown && placed.hasFiles !== true ? null : last.placedMs;
 }
 
 export function switchOf(

@@ -84,7 +84,7 @@ export function droppedMounts(change: ComparedChange): Harm[] {
   });
 }
 
-/** Whether the place has more than the code has put there: later files, or those of an anonymous volume. */
+/** Whether the place has more than the code has put there: later files, or those of a backup or an anonymous volume. */
 function hasData(
   { view, deployment, next, history }: ComparedChange,
   { service, from }: DroppedMount,
@@ -94,6 +94,7 @@ function hasData(
   if (writtenMs == null || first === undefined) return false;
   const placedMs = codePlacedMsOf(view, service, from);
   if (placedMs !== null) return writtenMs > placedMs;
+  if (first.deployment?.restoredFrom !== undefined) return true;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);
   return writtenMs > first.createdMs || anonymous.some((one) => isWithin(one, from.target));
 }
