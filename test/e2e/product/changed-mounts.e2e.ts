@@ -123,7 +123,7 @@ test('restored uploads still count as data, in a rollback and in a deployment', 
   await needDebian('restic=restic');
   world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
   world.setEnv('RESTIC_PASSWORD', 'correct-horse');
-  const blog = laptopOf(world, 'blog', wikiWith(''), { seenAt: '/srv' });
+  const blog = laptopOf(world, 'blog', wikiWith('', 'echo'), { seenAt: '/srv' });
   await blog.ok('deploy');
   blog.write({ ...wikiWith('./uploads:/uploads'), 'uploads/.gitkeep': '' });
   await blog.ok('deploy');
