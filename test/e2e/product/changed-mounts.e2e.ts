@@ -123,7 +123,8 @@ test('restored uploads still count as data, in a rollback and in a deployment', 
   await needDebian('restic=restic');
   world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
   world.setEnv('RESTIC_PASSWORD', 'correct-horse');
-  const blog = laptopOf(world, 'blog', wikiWith('', 'echo'), { seenAt: '/srv' });
+  const former = { 'compose.yaml': wikiWith('')['compose.yaml'].replace('sleep 1d', 'sleep 2d') };
+  const blog = laptopOf(world, 'blog', former, { seenAt: '/srv' });
   await blog.ok('deploy');
   blog.write({ ...wikiWith('./uploads:/uploads'), 'uploads/.gitkeep': '' });
   await blog.ok('deploy');
