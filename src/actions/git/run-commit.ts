@@ -370,7 +370,7 @@ export class CommitRun {
       release?.id === this.#releaseId && Object.keys(release?.failure?.held ?? {}).length > 0;
     if (!isHeld && this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
       this.log.add(
-        'The server forgets the new options that choose the code: --file, --profile and --dir',
+        'The server forgets the new options that choose the code, so give --file, --profile or --dir again',
       );
     if (!isUndone) return;
     const subject = { owner: project, isUpload: !isOfRepository(this.#run()) };

@@ -59,7 +59,7 @@ export async function getFiles(
   const sizeBytes = await receiveUpload(sender, places, waiting);
   const has = (path: string): boolean => new FilledPath(places.dir).entry(path) !== null;
   if (sender.request.included === undefined) requireIncluded(parts, places.project, has);
-  const undoSettings = await sender.storeSettings(has);
+  const undoSettings = await sender.storeSettings({ hasFile: has, say: (line) => log.add(line) });
   if (upload.of !== 'directory')
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,

@@ -21,7 +21,9 @@ export function runningChoices(
     queries.record(uploadRecords, project)?.value.settings ?? {};
   const hasDeployed =
     queries.record(runRecords, project)?.value.some((one) => one.state === 'deployed') === true;
-  if (hasDeployed || (named ?? enabled ?? queries.record(sourceRecords, project)) !== null) return {};
+  const hasChoices = named !== undefined || enabled !== undefined;
+  const hasRepository = queries.record(sourceRecords, project) !== null;
+  if (hasDeployed || hasChoices || hasRepository) return {};
   const revision = workingRevision(queries.view(), project);
   const source = revision && sourceOfRevision(queries.view(), revision);
   if (source == null || revision?.commit === undefined || generatedFileOf(source) !== undefined)

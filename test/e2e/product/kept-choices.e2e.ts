@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type GitServer, startGitServer } from '../git-server.ts';
@@ -17,7 +18,8 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(async () => {
   server?.close();
-  for (const app of ['shop', 'part', 'site']) await world.run(`app rm --force -p ${app}`.split(' '));
+  for (const app of ['shop', 'blog', 'part', 'site'])
+    await world.run(`app rm --force -p ${app}`.split(' '));
 }, 90_000);
 
 /** Runs a command in a directory of a repository, and returns its output. */
@@ -51,6 +53,25 @@ test('after `git rm`, and after a restore, `deploy` has the same files and leave
     expect(await who('shop')).toBe('live');
     expect(await type('.', 'ps -a')).not.toContain('shop-test');
   }
+}, 240_000);
+
+test('a restored application keeps its files with the same --dir, and says when one is gone', async () => {
+  const { push } = await server.repository('blog');
+  await push({
+    'app/compose.yaml': fileOf({ web: idle('laptop') }),
+    'app/live.yaml': fileOf({ web: idle('live') }),
+  });
+  await type('blog', 'deploy -p blog --dir app -f app/live.yaml');
+  await type('.', 'compose -p blog backup --init');
+  const deployRestored = async () => {
+    for (const line of ['app rm --force -p blog', 'backup restore -p blog']) await type('.', line);
+    return type('blog', 'deploy -p blog --dir app');
+  };
+  await deployRestored();
+  expect(await who('blog')).toBe('live');
+  rmSync(join(world.dir, 'git/blog/app/live.yaml'));
+  expect(await deployRestored()).toContain('are not used, because the upload has no app/live.yaml');
+  expect(await who('blog')).toBe('laptop');
 }, 240_000);
 
 test("a push does not replace the application of a subdirectory with the repository's top", async () => {

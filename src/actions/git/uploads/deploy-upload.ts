@@ -43,7 +43,7 @@ export async function* deployUpload(
   const sender: Sender = {
     request: body,
     tell: (event) => queue.push(event),
-    storeSettings: (has) => storeSettings(context, input, has),
+    storeSettings: (run) => storeSettings(context, input, run),
     signal,
   };
   runner.senders.set(key, sender);

@@ -4,13 +4,13 @@ import { badRequest } from '../../../base/bad-request.ts';
 import { isEqual } from '../../../base/record.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import type { RecordTable } from '../../../manager/records.ts';
-import { appOptionRecords } from '../../../model/app-options.ts';
+import { appOptionRecords, mergedAppOptions } from '../../../model/app-options.ts';
 import type { ManagerContext } from '../../context.ts';
 import { editAppOptions } from '../../revisions/app-options.ts';
 import { checkSettingsSize } from '../put-source.ts';
-import { includedRecords, sourceRecords, uploadRecords } from '../records.ts';
+import { includedRecords, sourceRecords, tableOf, uploadRecords } from '../records.ts';
 import { runningChoices } from '../running-choices.ts';
-import type { UndoSettings } from './senders.ts';
+import type { UndoSettings, UploadRun } from './senders.ts';
 
 type Input = { readonly project: string; readonly body: UploadRequest };
 
@@ -30,19 +30,15 @@ export function checkChoice({ queries }: ManagerContext, { project, body }: Inpu
   }
 }
 
-/**
- * Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes.
- * `has`: whether the upload has a file.
- */
+/** Stores the options of an upload for its own run, and for later ones. The trial also holds for pushes. */
 export async function storeSettings(
   context: ManagerContext,
   input: Input,
-  has: (path: string) => boolean,
+  run: UploadRun,
 ): Promise<UndoSettings | undefined> {
   const { records, queries } = context;
   const { project, body } = input;
-  const running = runningChoices(queries, project);
-  const former = (running.files ?? []).every(has) && body.options?.dir === undefined ? running : {};
+  const former = inheritedChoices(context, input, run);
   const { files = former.files, profiles = former.profiles, trialMs, options, included } = body;
   if ((files ?? profiles ?? trialMs ?? options ?? included) === undefined) return undefined;
   const given = {
@@ -54,6 +50,16 @@ export async function storeSettings(
     // The repository may have changed while the upload has waited.
     checkChoice(context, input);
     const steps: UndoSettings[] = [];
+    const before = table.get(uploadRecords, project)?.settings;
+    if ((files ?? profiles) !== undefined) steps.push((later) => restoreFiles(later, project, before));
+    const dirs = dirChangeOf(table, input);
+    if (dirs !== null)
+      steps.push((later) => {
+        // Keeps a directory that someone else has set during the run.
+        if (storedDir(later, project) !== dirs.to) return false;
+        editAppOptions(later, queries, { project, options: { dir: dirs.from } });
+        return true;
+      });
     for (const sources of [uploadRecords, sourceRecords]) {
       const present = table.get(sources, project);
       if (present === null) continue;
@@ -61,22 +67,41 @@ export async function storeSettings(
       checkSettingsSize(source);
       table.put(sources, project, source);
     }
-    const before = table.get(uploadRecords, project)?.settings;
-    if ((files ?? profiles) !== undefined) steps.push((later) => restoreFiles(later, project, before));
     if (included !== undefined) table.put(includedRecords, project, included);
-    const dirIn = (one: RecordTable): string => one.get(appOptionRecords, project)?.dir ?? '';
-    const formerDir = dirIn(table);
     editAppOptions(table, queries, { project, options });
-    const ownDir = dirIn(table);
-    if (ownDir !== formerDir)
-      steps.push((later) => {
-        // Keeps a directory that someone else has set during the run.
-        if (dirIn(later) !== ownDir) return false;
-        editAppOptions(later, queries, { project, options: { dir: formerDir } });
-        return true;
-      });
-    return (later: RecordTable) => steps.map((step) => step(later)).includes(true);
+    const hasOwnChoice = dirs !== null || (body.files ?? body.profiles) !== undefined;
+    return (later: RecordTable) => steps.map((step) => step(later)).includes(true) && hasOwnChoice;
   });
+}
+
+/** The `runningChoices` if they fit the upload. Otherwise, the run's log says why they don't. */
+function inheritedChoices(
+  { queries }: ManagerContext,
+  input: Input,
+  { hasFile, say }: UploadRun,
+): Pick<GitSettings, 'files' | 'profiles'> {
+  const running = runningChoices(queries, input.project);
+  if (Object.keys(running).length === 0) return {};
+  const missing =
+    input.body.files === undefined ? running.files?.find((one) => !hasFile(one)) : undefined;
+  if (missing === undefined && dirChangeOf(tableOf(queries), input) === null) return running;
+  const reason = missing === undefined ? '--dir has changed' : `the upload has no ${missing}`;
+  say(`The former --file and --profile are not used, because ${reason}`);
+  return {};
+}
+
+function storedDir(table: Pick<RecordTable, 'get'>, project: string): string {
+  return table.get(appOptionRecords, project)?.dir ?? '';
+}
+
+/** The directory of an application before and after an upload. null: it stays the same. */
+function dirChangeOf(
+  table: Pick<RecordTable, 'get'>,
+  { project, body }: Input,
+): { readonly from: string; readonly to: string } | null {
+  const from = storedDir(table, project);
+  const to = mergedAppOptions({ dir: from }, body.options ?? {}).dir ?? '';
+  return from === to ? null : { from, to };
 }
 
 /** Gives the uploads of an application their former compose files and profiles. false: they have those already. */
