@@ -69,16 +69,19 @@ async function hiddenFiles(
   // A container that starts beside the former one gets new volumes.
   if (spec.deploy?.update_config?.order === 'start-first') return [];
   const former = anonymousTargets(present.spec, before.config);
+  const adviceFor = (target: string): string => {
+    if (filled.includes(target)) return 'Its new volume there gets them from the anonymous one';
+    return anonymousTargets(spec, undefined).includes(target)
+      ? 'They are in an anonymous volume. If that has no data, remove it from the compose file'
+      : 'The image declares a volume there, so put the files elsewhere, or mount them from your project';
+  };
   const messages: string[] = [];
   for (const target of [...anonymousTargets(spec, next.config), ...filled].filter((one) =>
     former.includes(one),
   ))
     if (!isEqual(await measureIn(engine, before.id, target), await measureIn(engine, next.id, target)))
       messages.push(
-        `the build has new files in ${target}, but ${present.name} keeps those of its anonymous volume there. ` +
-          (anonymousTargets(present.spec, undefined).includes(target)
-            ? 'If that volume has no data, remove it from the compose file'
-            : 'The image declares that volume, so put the files elsewhere, or mount them from your project'),
+        `the build has changed files in ${target}, but ${present.name} keeps the former ones. ${adviceFor(target)}`,
       );
   return messages;
 }

@@ -24,6 +24,25 @@ test('Redis only gets --appendonly once it has a log with its keys', async () =>
   expect(await app.ok('exec -p app queue redis-cli get order')).toContain('teapot');
 });
 
+test('a Redis that a rollback has spared keeps its keys through new settings while it is stopped', async () => {
+  const fileWith = (flags: string) => ({
+    'compose.yaml': `services:
+  web: {image: busybox, command: sleep 1d, stop_signal: KILL, environment: {V: '${flags}\${MORE:-}'}}
+  queue: {image: 'redis:8', command: redis-server ${flags}, healthcheck: {test: redis-cli ping, interval: 1s}}`,
+  });
+  const app = laptopOf(world, 'app', fileWith('--appendonly yes'));
+  await app.ok('deploy');
+  app.write(fileWith(''));
+  await app.ok('deploy');
+  await app.ok('exec -p app queue redis-cli set order teapot');
+  await app.ok('rollback -p app');
+  await app.ok('compose -p app stop queue');
+  await app.ok('env set -p app MORE=x');
+  await app.ok('env apply -p app');
+  await app.ok('compose -p app start queue');
+  await expect.poll(() => app.ok('exec -p app queue redis-cli get order')).toContain('teapot');
+});
+
 test('a run says when an anonymous volume hides files of its build', async () => {
   const app = laptopOf(world, 'app', {
     'compose.yaml': 'services: {web: {build: ., stop_signal: KILL, volumes: [/modules]}}',
@@ -35,7 +54,7 @@ test('a run says when an anonymous volume hides files of its build', async () =>
   app.write({ page: 'second' });
   expect(await app.ok('deploy')).not.toContain('/modules, but');
   app.write({ library: 'second' });
-  expect(await app.ok('deploy')).toContain('has new files in /modules, but');
+  expect(await app.ok('deploy')).toContain('has changed files in /modules, but');
   app.write({ 'compose.yaml': 'services: {web: {build: ., stop_signal: KILL}}' });
   await app.ok('deploy');
   expect(await app.ok('exec -p app web cat /modules/library')).toContain('second');

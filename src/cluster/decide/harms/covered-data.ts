@@ -98,7 +98,7 @@ function canBeFilled(change: ComparedChange, { mount, source }: Cover, nodeId: s
   const { view, deployment, history } = change;
   if (mount.type !== 'volume' || mount.volume?.nocopy === true || mount.volume?.subpath) return false;
   const { writers, mountedIds } = usesOf(change);
-  // Another writer would go on in the former place.
+  // Only one service stops for the copy, so it would lack what another one writes meanwhile.
   if (mount.read_only === true || (writers.get(source ?? '')?.length ?? 0) > 1) return false;
   const formerName = source?.split('/')[0];
   const former = allOf(view, 'volume').find((one) => one.name === formerName);
@@ -109,6 +109,7 @@ function canBeFilled(change: ComparedChange, { mount, source }: Cover, nodeId: s
     (one) =>
       one.key === key &&
       one.nodeId === nodeId &&
+      // An older volume may belong to a revision that is no longer kept.
       one.createdMs > (history.at(-1)?.createdMs ?? Infinity) &&
       Object.keys(one.options).length === 0 &&
       !mountedIds.has(one.id),

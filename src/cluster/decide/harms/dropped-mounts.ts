@@ -43,8 +43,8 @@ function asDropped(
   const { view, next } = change;
   const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
   const mount = service.spec.volumes?.find(isThere);
-  const heir = next.get(service.name)?.volumes?.find((one) => isThere(one) && one.source);
-  if (mount === undefined || heir?.type === mount.type || !isAbandoned(change, from)) return null;
+  const nextMount = next.get(service.name)?.volumes?.find((one) => isThere(one) && one.source);
+  if (mount === undefined || nextMount?.type === mount.type || !isAbandoned(change, from)) return null;
   const to = successorOf(change, service, from);
   if (to !== null) {
     const isReturn = switchOf(change, service, from) !== null;
@@ -52,7 +52,7 @@ function asDropped(
       ? null
       : { service, from, mount, isReplaced: true };
   }
-  if (heir !== undefined) return null;
+  if (nextMount !== undefined) return null;
   const isOwn = mount.type === 'volume' || isProjectPath(view, service.projectName, from.source);
   const isOfDatabase = dataDirOf(factsOf(view, service), [from])?.mount === from.source;
   return isOwn && !isOfDatabase ? { service, from, mount, isReplaced: false } : null;
@@ -93,6 +93,7 @@ function hasData(
   const first = history.findLast((revision) => isWrittenIn(view, revision, { service, place: from }));
   if (writtenMs == null || first === undefined) return false;
   const placedMs = codePlacedMsOf(view, service, from);
+  // Restored files have been placed at the time 0, so any of them may be data.
   if (placedMs !== null) return writtenMs > placedMs;
   if (first.deployment?.restoredFrom !== undefined) return true;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);

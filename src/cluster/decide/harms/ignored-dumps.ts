@@ -1,4 +1,5 @@
 import { databaseOf, ownCommandOf } from '../../../model/data/database-server.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { tasksOfService } from '../../state/view.ts';
@@ -9,8 +10,15 @@ import { placesLeftBy } from './data-switches.ts';
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange, Harm } from './change.ts';
 
-/** Lists a container of each Redis that keeps its volume and gets `--appendonly yes`, so that it only reads a log. */
+/** Lists a container of each Redis that would begin to read only its log. */
 export function newLogReadersOf(change: ComparedChange): TaskObject[] {
+  return servicesGettingLog(change).flatMap(
+    (one) => tasksOfService(change.view, one.id).find((task) => isReady(task, one)) ?? [],
+  );
+}
+
+/** Lists each Redis that keeps its volume and gets `--appendonly yes`. */
+function servicesGettingLog(change: ComparedChange): ServiceObject[] {
   const { view, present, next } = change;
   const readsLog = (spec: Service | undefined): boolean =>
     spec !== undefined && /--appendonly\W+yes/.test(ownCommandOf(spec));
@@ -20,15 +28,15 @@ export function newLogReadersOf(change: ComparedChange): TaskObject[] {
       (one) =>
         databaseOf(factsOf(view, one))?.family === 'redis' &&
         placesLeftBy(change, one).length + coveredData(change, one).length === 0,
-    )
-    .flatMap((one) => tasksOfService(view, one.id).find((task) => isReady(task, one)) ?? []);
+    );
 }
 
 /** Finds the Redis servers that would only read a log, and have keys but no log yet. A rollback spares them. */
-export function ignoredDumps({ view, deployment, present, isRollbackOf }: ComparedChange): Harm[] {
+export function ignoredDumps(change: ComparedChange): Harm[] {
+  const { view, deployment, spared, isRollbackOf } = change;
   const names = deployment.harmFacts?.withUnloggedKeys ?? [];
-  return present
-    .filter((one) => names.includes(one.name))
+  return servicesGettingLog(change)
+    .filter(({ name }) => names.includes(name) || spared.includes(`services.${name}`))
     .map((service) => {
       const { name, projectName } = service;
       const path = `services.${name}`;
