@@ -1,3 +1,4 @@
+import { compareNumbered } from '../base/compare-text.ts';
 import { matchesName } from './git-names.ts';
 
 /** A tag, read as a version. `v2.0.0-rc1` has the numbers `2.0.0`, and the suffix `-rc1`. */
@@ -24,7 +25,6 @@ export type TagChoice = {
   readonly passedOver: readonly string[];
 };
 
-const collator = new Intl.Collator('en', { numeric: true });
 /** A date with the numbers that follow it, or else numbers with dots. */
 const versionNumbers =
   /(?<date>(?:19|20)\d\d(?:(?:[-._]\d\d?){2}|\d{4})(?!\d)(?:[-._T]\d+(?![a-f\d]))*)|\d+(?:\.\d+)*/;
@@ -60,7 +60,7 @@ export function chooseTag(pattern: string, tags: readonly string[]): TagChoice {
   const isExpected = (one: Version): boolean =>
     newest === undefined ||
     (isVersion(one)
-      ? one.isPreRelease && collator.compare(one.numbers, newest.numbers) >= 0
+      ? one.isPreRelease && compareNumbered(one.numbers, newest.numbers) >= 0
       : isVersion(newest));
   const passedOver = all
     .filter((one) => one !== newest && isExpected(one))
@@ -113,10 +113,10 @@ function versionTest(tags: readonly Version[]): (tag: Version) => boolean {
 
 function compareVersions(a: Version, b: Version): number {
   return (
-    collator.compare(a.words, b.words) ||
-    collator.compare(a.numbers, b.numbers) ||
+    compareNumbered(a.words, b.words) ||
+    compareNumbered(a.numbers, b.numbers) ||
     Number(b.isPreRelease) - Number(a.isPreRelease) ||
-    collator.compare(a.suffix, b.suffix) ||
+    compareNumbered(a.suffix, b.suffix) ||
     (a.name < b.name ? -1 : 1)
   );
 }

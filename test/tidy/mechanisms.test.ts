@@ -31,6 +31,11 @@ test('only os/worker-files.ts knows where the files of workers are', () => {
   ]);
 });
 
+test('only base/compare-text.ts makes a collator, and no file loads the tables of Intl at its start', () => {
+  expect(filesWith(/Intl\.Collator|numeric: true/)).toEqual(['base/compare-text.ts']);
+  expect(filesWith(/^(?:export )?(?:const|let) .*new Intl\./m)).toEqual([]);
+});
+
 test('isWithin is written once', () => {
   expect(filesWith(/`\$\{[\w.]+\}\/`\.startsWith\(`/)).toEqual([]);
 });

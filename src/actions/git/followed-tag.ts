@@ -1,3 +1,4 @@
+import { compareNumbered } from '../../base/compare-text.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { object, optional, text } from '../../base/shape.ts';
@@ -61,7 +62,7 @@ export function followedTagOfRun(
   run: Pick<GitRun, 'tag' | 'tip' | 'commit'> | undefined,
 ): FollowedTag {
   // Version 0.5.0 took the last name that was no pre-release, so it may have seen and passed over all others.
-  const names = [...commits.keys()].sort(new Intl.Collator('en', { numeric: true }).compare);
+  const names = [...commits.keys()].sort(compareNumbered);
   const ofRun = names.filter((one) => commits.get(one) === (run?.tip ?? run?.commit));
   const isSkipped = (name: string): boolean =>
     !asksForPreReleases(pattern) && /\d\.\d+(?:-|\.?[a-z])/i.test(name);

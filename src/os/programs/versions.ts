@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { compareNumbered } from '../../base/compare-text.ts';
 import { findProgram } from '../machine.ts';
 
 type Requirement = {
@@ -58,7 +59,7 @@ export function shortfallOf(
   const version = /\d+(?:\.\d+)+/.exec(description)?.[0];
   if (requirement === undefined || version === undefined) return null;
   const { oldest, feature, fix: hint } = requirement;
-  if (version.localeCompare(oldest, 'en', { numeric: true }) < 0)
+  if (compareNumbered(version, oldest) < 0)
     return { message: `${program} ${version} is too old: Flotilla needs ${oldest} or later`, hint };
   return feature?.pattern.test(description) === false
     ? { message: `${program} ${version} was built without ${feature.name}`, hint }

@@ -1,4 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
+import { compareNumbered } from '../../../base/compare-text.ts';
 import { programVersion } from '../../../base/version.ts';
 import { ownCopy, type Package, runPackaging } from '../../../os/programs/packaging.ts';
 import { type FailedLogin, logIn } from '../../../os/programs/ssh-login.ts';
@@ -78,7 +79,7 @@ export function packageFor({ target, architecture }: Server, given: Package | nu
 /** Refuses to install this version on a machine that has a newer one. Errors: CLI_INSTALL. */
 export function refuseDowngrade(host: string, version: string | undefined): void {
   const [theirs = '', ours = ''] = [version ?? '', programVersion].map((one) => one.split('-')[0]);
-  if (theirs.localeCompare(ours, 'en', { numeric: true }) > 0)
+  if (compareNumbered(theirs, ours) > 0)
     throw installFailure(
       `nothing was upgraded, because ${host} has version ${version}, and this installation has ${programVersion}`,
       'upgrade this installation first',
