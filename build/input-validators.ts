@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Ajv2020 } from 'ajv/dist/2020.js';
+import { Ajv } from 'ajv';
 import type { Operation } from '../src/api/operation.ts';
 import { allOperations } from '../src/api/operations.ts';
 import { object, type Shape } from '../src/base/shape.ts';
@@ -31,7 +31,8 @@ export function inputShapes({ method, path, parameters, body }: Operation): Shap
 
 /** A module that exports `validators`, a map. Equal parts of the shapes are compiled once. */
 export function validatorsCode(shapes: Shapes, newKeys: NewKeys): string {
-  const ajv = new Ajv2020({
+  // Draft 7, because validators of later drafts track the evaluated keys, which makes the daemon larger.
+  const ajv = new Ajv({
     ...compilerOptions,
     removeAdditional: newKeys === 'dropped',
     discriminator: true,
@@ -66,6 +67,9 @@ function schemaOf({ form }: Shape<unknown>, idOf: (schema: JsonSchema) => string
   // NOTE: `anyOf` would try the other variants too, and each of them would remove the keys that it doesn't know.
   if (form.kind === 'any-of' && form.tag !== undefined)
     return { type: 'object', discriminator: { propertyName: form.tag }, oneOf: form.shapes.map(inner) };
+  // Draft 7 has no `prefixItems`.
+  if (form.kind === 'pair')
+    return { type: 'array', items: form.shapes.map(inner), additionalItems: false, minItems: 2 };
   return schemaOfForm(form, inner);
 }
 
