@@ -93,4 +93,5 @@ test('the admin grants the permits that a refusal names', () => {
     'path=/a',
     'port=*',
   ]);
+  expect(permitsIn('hint: flotilla --host ssh://server permit add app path=/a')).toEqual(['path=/a']);
 });

@@ -147,7 +147,7 @@ export class Site {
 
 /** The permits that a refusal asks for. */
 export function permitsIn(output: string): string[] {
-  const commands = [...output.matchAll(/flotilla permit add app ([^`\n&]+)/g)];
+  const commands = [...output.matchAll(/flotilla (?:--host \S+ )?permit add app ([^`\n&]+)/g)];
   // A hint may go on after its command.
   const words = commands.flatMap((one) => one[1].split(/[,;] /)[0].match(/'[^']*'|\S+/g) ?? []);
   return [...new Set(words.map((word) => word.replaceAll("'", '')))];
