@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createClient } from '../../src/api/client.ts';
+import { listProjects } from '../../src/api/projects.ts';
 import { listServices } from '../../src/api/services.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { targetOf, linkCheckout } from '../../src/cli/application/application.ts';
@@ -216,6 +217,23 @@ describe('a linked checkout', () => {
     const isTold = seen.text.includes('backs up blog, but this directory is linked to store');
     expect({ isChanged, isTold }, seen.text).toEqual(expected);
     expect(code === 0, seen.text).toBe(isChanged);
+  });
+
+  test.for([
+    ['blog', true],
+    ['store', false],
+    ['nightly', false],
+  ])('backs up its own application with a new schedule %s, and warns: %s', async ([name, isWarned]) => {
+    const { seen, context } = (await linked()).open();
+    const sources = [];
+    const call = async (operation, { body }) => {
+      if (body?.plan !== undefined) sources.push(body.plan.source);
+      return operation === listProjects ? [{ name: 'blog' }, { name: 'store' }] : [];
+    };
+    const words = ['backup', 'schedule', name, '--storage', 'offsite'];
+    expect(await runIn({ ...context, daemon: async () => ({ call }) }, words), seen.text).toBe(0);
+    expect(sources).toMatchObject([{ kind: 'application', name: 'store' }]);
+    expect(seen.text.includes(`add --application ${name}`)).toBe(isWarned);
   });
 
   test('keeps its link after a deployment elsewhere', async () => {

@@ -14,7 +14,7 @@ usePrivateRegistry(
   (host) => void (registry = host),
 );
 afterAll(async () => {
-  for (const name of ['shop', 'site', 'local', 'checked'])
+  for (const name of ['shop', 'site', 'modes', 'local', 'checked'])
     await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 60_000);
 
@@ -137,6 +137,25 @@ test('a tag belongs to its revision', async () => {
   expect(await read('api', '/version')).toBe('two');
   await laptop.ok('rollback');
   expect(await read('api', '/version')).toBe('one');
+}, 180_000);
+
+test('a rollback names a variable that has been stored since, and its hint restores that too', async () => {
+  const files = (code) => ({
+    'compose.yaml': JSON.stringify({
+      services: { web: { ...idle, environment: { MODE: '${MODE}', CODE_VERSION: code } } },
+    }),
+  });
+  const values = async () =>
+    (await ok('compose -p modes exec -T web env')).match(/^(?:MODE|CODE_VERSION)=.*/gm).sort();
+  const modes = laptopOf(world, 'modes', files('1'));
+  await modes.ok('deploy --var MODE=given');
+  await ok('env set modes MODE=stored');
+  modes.write(files('2'));
+  await modes.ok('deploy');
+  expect(await modes.ok('rollback')).toMatch(/don't get its values back: MODE .* -p modes rollback 1\)/);
+  expect(await values()).toEqual(['CODE_VERSION=1', 'MODE=stored']);
+  await ok('compose -p modes rollback 1');
+  expect(await values()).toEqual(['CODE_VERSION=1', 'MODE=given']);
 }, 180_000);
 
 test('--pull renews all but the added database, moves no tag of a base, and a failed run keeps the former base', async () => {
