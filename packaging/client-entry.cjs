@@ -24,14 +24,7 @@ for (const [index, word] of args.entries()) {
 if (process.platform !== 'win32')
   process.execve(
     process.execPath,
-    [
-      process.execPath,
-      '--no-concurrent-recompilation',
-      '--no-concurrent-sparkplug',
-      '--',
-      main,
-      ...args,
-    ],
+    [process.execPath, '--no-concurrent-recompilation', '--', main, ...args],
     process.env,
   );
 process.argv[1] = main;

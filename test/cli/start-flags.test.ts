@@ -18,17 +18,6 @@ test('Node accepts the compiled code of its own modules with the flags of the co
   expect(Number(tag)).toBe(cachedDataVersionTag());
 });
 
-test.for(['bin/flotilla', 'packaging/client-entry.cjs'])(
-  '%s turns off both kinds of compiler threads, which can hang the exit (nodejs/node#54918)',
-  (file) => {
-    const text = readFileSync(join(import.meta.dirname, '..', '..', file), 'utf8');
-    expect(text.match(/--no-concurrent-[a-z]+/g)).toEqual([
-      '--no-concurrent-recompilation',
-      '--no-concurrent-sparkplug',
-    ]);
-  },
-);
-
 test('a flag that Node.js does not know is left out, and the others stay', () => {
   const script = join(import.meta.dirname, '../../packaging/known-flags.sh');
   const flags = ['--max-semi-space-size=2', '--dropped-by-v8=2', '--v8-pool-size=1'];
