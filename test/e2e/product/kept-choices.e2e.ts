@@ -55,7 +55,7 @@ test('after `git rm`, and after a restore, `deploy` has the same files and leave
   }
 }, 240_000);
 
-test('a restored application keeps its files with the same --dir, and says when one is gone', async () => {
+test('a restored application keeps its files with the same --dir, and asks for a file when one is gone', async () => {
   const { push } = await server.repository('blog');
   await push({
     'app/compose.yaml': fileOf({ web: idle('laptop') }),
@@ -63,14 +63,17 @@ test('a restored application keeps its files with the same --dir, and says when 
   });
   await type('blog', 'deploy -p blog --dir app -f app/live.yaml');
   await type('.', 'compose -p blog backup --init');
-  const deployRestored = async () => {
+  const deployRestored = async (code = 0) => {
     for (const line of ['app rm --force -p blog', 'backup restore -p blog']) await type('.', line);
-    return type('blog', 'deploy -p blog --dir app');
+    return type('blog', 'deploy -p blog --dir app', code);
   };
   await deployRestored();
   expect(await who('blog')).toBe('live');
   rmSync(join(world.dir, 'git/blog/app/live.yaml'));
-  expect(await deployRestored()).toContain('are not used, because the upload has no app/live.yaml');
+  const refusal = await deployRestored(1);
+  expect(refusal).toContain('are not used, because the upload has no app/live.yaml');
+  expect(await who('blog')).toBe('live');
+  await type('blog', /name the one to deploy: flotilla (.*)/.exec(refusal)[1]);
   expect(await who('blog')).toBe('laptop');
 }, 240_000);
 
