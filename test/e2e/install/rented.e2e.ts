@@ -64,7 +64,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await lab?.close();
   rmSync(dir, { recursive: true });
-}, 60_000);
+}, 600_000);
 
 // These run outside the lab, where npm reaches its registry, and fill its cache for the others.
 test.for([
