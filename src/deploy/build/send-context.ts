@@ -8,7 +8,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { ignorePatterns, type IgnoreRules } from '../../base/ignore.ts';
 import { packFolder, type PackOptions, topPathsOf } from '../../os/pack-folder.ts';
 import type { Access } from '../access.ts';
-import { hasMoreBytes } from '../../os/paths/folder-size.ts';
+import { hasLargerArchive } from '../../os/paths/folder-size.ts';
 
 export type Archive = Extract<ImageBuildRequest['contexts'][string], { kind: 'archive' }>;
 type Pack = (options: PackOptions) => ReturnType<typeof packFolder>;
@@ -48,11 +48,8 @@ export class FolderContexts {
       const tops = stamps === 'listing' ? topPathsOf(folder) : [];
       return packFolder(folder, { stamps, paths: paths && [...paths, ...tops], ignore });
     };
-    // Adding up sizes is several times cheaper than packing files that are then thrown away.
-    const whole = hasMoreBytes(folder, this.#smallBytesMax, ignore)
-      ? null
-      : collectedIfSmall(pack({}), this.#smallBytesMax);
-    if (whole !== null) return { ...(await sendArchive(whole, this.#access)), ...ignored };
+    if (!hasLargerArchive(folder, this.#smallBytesMax, ignore))
+      return { ...(await sendArchive(pack({}), this.#access)), ...ignored };
     this.#listed.set(name, pack);
     const listing = pack({ stamps: 'listing', paths: [] });
     return { ...(await sendArchive(listing, this.#access)), ...ignored, isListing: true };
@@ -112,15 +109,4 @@ export async function sendArchive(
     kind: 'archive',
     id: (await client.call(sendBuildContext, { node, listing, body }, signal)).id,
   };
-}
-
-function collectedIfSmall(chunks: Iterable<Uint8Array>, smallBytesMax: number): Uint8Array[] | null {
-  const collected: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for (const chunk of chunks) {
-    collected.push(chunk);
-    sizeBytes += chunk.length;
-    if (sizeBytes > smallBytesMax) return null;
-  }
-  return collected;
 }

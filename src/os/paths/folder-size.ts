@@ -1,21 +1,24 @@
 import { lstatSync } from 'node:fs';
 import { type IgnoreRules, matchBelow, type ParentMatch } from '../../base/ignore.ts';
 import { entriesIn } from '../compose-host.ts';
+import { tarBlockBytes } from '../tar-header.ts';
 
 /**
- * Whether the files below a directory are known to exceed a size, without opening one. It follows no link, and doesn't
- * look for exceptions in ignored directories.
+ * Estimates whether the tar archive of a directory would exceed a size. It opens no file, and follows no link.
  */
-export function hasMoreBytes(root: string, bytesMax: number, ignore: IgnoreRules | null): boolean {
+export function hasLargerArchive(root: string, bytesMax: number, ignore: IgnoreRules | null): boolean {
   const dirs: { prefix: string; above: ParentMatch | null }[] = [{ prefix: '', above: null }];
   let sizeBytes = 0;
   for (const { prefix, above } of dirs)
     for (const entry of entriesIn(`${root}/${prefix}`)) {
       const path = prefix + entry.name;
       const found = ignore && matchBelow(ignore, path, above);
-      if (found?.isIgnored === true) continue;
-      if (entry.isDirectory()) dirs.push({ prefix: `${path}/`, above: found?.match ?? null });
-      else sizeBytes += sizeOf(`${root}/${path}`);
+      const isIgnored = found?.isIgnored === true;
+      if (entry.isDirectory() && (!isIgnored || ignore?.hasExceptions === true))
+        dirs.push({ prefix: `${path}/`, above: found?.match ?? null });
+      if (isIgnored) continue;
+      const contentBlocks = entry.isFile() ? Math.ceil(sizeOf(`${root}/${path}`) / tarBlockBytes) : 0;
+      sizeBytes += (1 + contentBlocks) * tarBlockBytes;
       if (sizeBytes > bytesMax) return true;
     }
   return false;
