@@ -33,9 +33,11 @@ export function serveSharedStream(stream: Duplex, dial: () => Duplex): Promise<v
   session.setLocalWindowSize(4 * windowBytes);
   session.on('error', () => undefined);
   session.on('stream', (near) => {
+    near.on('error', () => undefined);
+    // The other end may have given up already, and responding would then throw.
+    if (near.closed) return;
     const far = dial();
     near.respond({ ':status': 200 });
-    near.on('error', () => undefined);
     near.on('close', () => far.destroy());
     // NOTE: a daemon that refuses a request may close before it has read all. Its response still has to arrive.
     far.on('error', () => undefined);
