@@ -91,6 +91,18 @@ export function matchBelow(
   return { isIgnored: isOut, match };
 }
 
+/** Whether a walk has to enter an ignored directory, because an exception may include something in it. */
+export function mayHaveExceptionBelow({ rules }: IgnoreRules, dir: string): boolean {
+  return rules.some(({ pattern, isException }) => {
+    const canMatchSlash = /\/|\*\*|\[/.test(pattern);
+    if (!isException || !canMatchSlash) return false;
+    const [plainStart = ''] = pattern.split(/[*?[\\]/, 1);
+    return (
+      plainStart.startsWith(`${dir}/`) || (plainStart !== pattern && `${dir}/`.startsWith(plainStart))
+    );
+  });
+}
+
 /** Returns a function that matches whole paths; null if the pattern's brackets or escapes are invalid. */
 export function compilePattern(pattern: string): ((path: string) => boolean) | null {
   const source = patternSource(pattern);

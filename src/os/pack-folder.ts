@@ -1,4 +1,4 @@
-import { matchBelow } from '../base/ignore.ts';
+import { matchBelow, mayHaveExceptionBelow } from '../base/ignore.ts';
 import type { IgnoreRules, ParentMatch } from '../base/ignore.ts';
 import { fdFiles } from './fd-files.ts';
 import { encodeTarHeader, tarEnd, tarPadding } from './tar-header.ts';
@@ -163,9 +163,9 @@ class FolderPacker {
   }
 
   *#one(place: Place, above: ParentMatch | null): Generator<Uint8Array, void, undefined> {
-    const found =
-      this.#ignore === null ? null : matchBelow(this.#ignore, place.path.toString('utf8'), above);
-    if (found?.isIgnored === true && this.#ignore?.hasExceptions !== true) return;
+    const [ignore, path] = [this.#ignore, place.path.toString('utf8')];
+    const found = ignore && matchBelow(ignore, path, above);
+    if (ignore !== null && found?.isIgnored === true && !mayHaveExceptionBelow(ignore, path)) return;
     const facts = this.#read(place, treeFacts.facts);
     if (facts.kind !== 'dir') {
       if (found?.isIgnored !== true) yield* this.#leaf(place, facts);

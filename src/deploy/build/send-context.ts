@@ -14,7 +14,7 @@ export type Archive = Extract<ImageBuildRequest['contexts'][string], { kind: 'ar
 type Pack = (options: PackOptions) => ReturnType<typeof packFolder>;
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** Sending so much takes no longer than asking what is needed. */
+/** Up to this size, sending everything is as fast as asking the daemon which files it needs. */
 const smallBytesDefault = 8 * 1024 * 1024;
 
 /**

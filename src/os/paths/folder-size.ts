@@ -1,5 +1,10 @@
 import { lstatSync } from 'node:fs';
-import { type IgnoreRules, matchBelow, type ParentMatch } from '../../base/ignore.ts';
+import {
+  type IgnoreRules,
+  matchBelow,
+  mayHaveExceptionBelow,
+  type ParentMatch,
+} from '../../base/ignore.ts';
 import { entriesIn } from '../compose-host.ts';
 import { tarBlockBytes } from '../tar-header.ts';
 
@@ -13,8 +18,8 @@ export function hasLargerArchive(root: string, bytesMax: number, ignore: IgnoreR
     for (const entry of entriesIn(`${root}/${prefix}`)) {
       const path = prefix + entry.name;
       const found = ignore && matchBelow(ignore, path, above);
-      const isIgnored = found?.isIgnored === true;
-      if (entry.isDirectory() && (!isIgnored || ignore?.hasExceptions === true))
+      const isIgnored = ignore !== null && found?.isIgnored === true;
+      if (entry.isDirectory() && (!isIgnored || mayHaveExceptionBelow(ignore, path)))
         dirs.push({ prefix: `${path}/`, above: found?.match ?? null });
       if (isIgnored) continue;
       const contentBlocks = entry.isFile() ? Math.ceil(sizeOf(`${root}/${path}`) / tarBlockBytes) : 0;
