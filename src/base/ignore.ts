@@ -94,12 +94,11 @@ export function matchBelow(
 /** Whether a walk has to enter an ignored directory, because an exception may include something in it. */
 export function mayHaveExceptionBelow({ rules }: IgnoreRules, dir: string): boolean {
   return rules.some(({ pattern, isException }) => {
-    const canMatchSlash = /\/|\*\*|\[/.test(pattern);
-    if (!isException || !canMatchSlash) return false;
+    // Only `/`, `**` and a class such as `[^x]` can match a slash.
+    if (!isException || !/\/|\*\*|\[/.test(pattern)) return false;
     const [plainStart = ''] = pattern.split(/[*?[\\]/, 1);
-    return (
-      plainStart.startsWith(`${dir}/`) || (plainStart !== pattern && `${dir}/`.startsWith(plainStart))
-    );
+    const isPlain = plainStart === pattern;
+    return plainStart.startsWith(`${dir}/`) || (!isPlain && `${dir}/`.startsWith(plainStart));
   });
 }
 

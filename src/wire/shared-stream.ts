@@ -34,7 +34,7 @@ export function serveSharedStream(stream: Duplex, dial: () => Duplex): Promise<v
   session.on('error', () => undefined);
   session.on('stream', (near) => {
     near.on('error', () => undefined);
-    // The other end may have given up already, and responding would then throw.
+    // The request may have been cancelled already, and responding would then throw.
     if (near.closed) return;
     const far = dial();
     near.respond({ ':status': 200 });

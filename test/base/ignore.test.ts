@@ -12,7 +12,7 @@ test.for([
   ['!*/own', true],
   ['!**/*.md', true],
 ])('whether %s may include something in node_modules: %s', ([exception, isPossible]) => {
-  const ignore = compileIgnore([exception, 'node_modules']).value;
+  const ignore = compileIgnore(['node_modules', exception]).value;
   expect(mayHaveExceptionBelow(ignore, 'node_modules')).toBe(isPossible);
 });
 

@@ -1,4 +1,4 @@
-import { matchBelow } from '../../base/ignore.ts';
+import { matchBelow, mayHaveExceptionBelow } from '../../base/ignore.ts';
 import type { IgnoreRules, ParentMatch } from '../../base/ignore.ts';
 import { PieceHash } from '../image/piece-hash.ts';
 import { fromLatin1, joined } from './tree.ts';
@@ -64,7 +64,7 @@ export function takes(
   return {
     isTaken,
     matches: { include: wanted?.match ?? null, exclude: unwanted?.match ?? null },
-    isFinal: isOut ? exclude?.hasExceptions !== true : include === null,
+    isFinal: isOut && exclude !== null ? !mayHaveExceptionBelow(exclude, path) : include === null,
   };
 }
 
