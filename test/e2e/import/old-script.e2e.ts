@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { importDocker, inside, type Site, writeFiles } from '../../lab/import/site.ts';
 import { useRealDocker } from './real-docker.ts';
@@ -63,6 +64,8 @@ test('without a record of the move, the age of the containers shows it', { timeo
   await docker.ok(['compose', 'down'], { cwd });
   await machine.ok(['compose', 'up', '-d'], { cwd });
   await write(machine, 'wiki', 'new');
+  // Docker lists the time at which a container was created in whole seconds.
+  await sleep(1000);
   await docker.ok(['compose', 'up', '-d'], { cwd });
   await write(docker, 'wiki', 'stale');
   await expectAdviceToStop('wiki');
