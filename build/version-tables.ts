@@ -4,10 +4,13 @@ import { programVersion } from '../src/base/version.ts';
 import { type FeatureRow, features } from '../src/model/node-features.ts';
 import { compareVersions } from '../src/model/node-version.ts';
 
+const isRecent = (since: string): boolean => compareVersions(since, programVersion, 2) === 0;
+const inFull = (since: string): string => [...since.split('.'), '0'].slice(0, 3).join('.');
+
 /** The pages of docs/ that end with such tables, and the versions that each one has. */
 export const versionPages: Readonly<Record<string, (since: string) => boolean>> = {
-  'upgrading.md': (since) => programVersion.startsWith(`${since}.`),
-  'internals/old-versions.md': (since) => !programVersion.startsWith(`${since}.`),
+  'upgrading.md': isRecent,
+  'internals/old-versions.md': (since) => !isRecent(since),
 };
 
 /** Replaces the tables at the end of a page. `name`: its key in `versionPages`. */
@@ -17,9 +20,9 @@ export function withVersionTables(page: string, name: string): string {
     .sort(([left], [right]) => compareVersions(right, left))
     .map(([since, own]) =>
       [
-        `### What needs ${since}.0`,
+        `### What needs ${inFull(since)}`,
         '',
-        `| feature | needs ${since}.0 on | until then |`,
+        `| feature | needs ${inFull(since)} on | until then |`,
         '|---|---|---|',
         ...own.map((row) => lineOf(row, posix.dirname(name))),
       ].join('\n'),

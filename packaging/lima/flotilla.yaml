@@ -1,5 +1,5 @@
 # A Linux machine with Flotilla for a Mac (docs/macos.md). The command finds it by its name, which is that of this file.
-#   limactl start --param package=$HOME/flotilla-0.7.0.tgz flotilla.yaml
+#   limactl start --param package=$HOME/flotilla-0.7.1.tgz flotilla.yaml
 minimumLimaVersion: 2.1.2
 base:
   - template:_images/debian-13

@@ -1,5 +1,5 @@
 /** The version in package.json; test/tidy checks that they are equal. */
-export const programVersion = '0.7.0';
+export const programVersion = '0.7.1';
 
 /**
  * The version of Docker Compose that this program is compatible with. Other tools read it from the labels of

@@ -2,8 +2,8 @@
  * Something that a node can only do from a certain version on. `make docs` writes these rows into docs/upgrading.md.
  */
 export type FeatureRow = {
-  /** The first version that has the feature. */
-  readonly since: `${number}.${number}`;
+  /** The first version that has the feature. Only a patch release has a third number. */
+  readonly since: `${number}.${number}` | `${number}.${number}.${number}`;
   /** The subject of the sentence "… needs version 0.5". */
   readonly name: string;
   /** Its page in docs/. */

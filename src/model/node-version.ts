@@ -21,13 +21,12 @@ export function supports(node: Versioned | null | undefined, feature: Feature): 
   return !/^\d+\.\d+\./.test(version) || compareVersions(version, features[feature].since) >= 0;
 }
 
-/** Compares the first two numbers of two versions: a patch release adds no feature. */
-export function compareVersions(left: string, right: string): number {
-  const [[leftMajor = 0, leftMinor = 0], [rightMajor = 0, rightMinor = 0]] = [
-    left.split('.').map(Number),
-    right.split('.').map(Number),
-  ];
-  return leftMajor - rightMajor || leftMinor - rightMinor;
+/** Compares the first numbers of two versions. A missing number is 0, and a suffix such as `-rc.1` is ignored. */
+export function compareVersions(left: string, right: string, count: 2 | 3 = 3): number {
+  const numberAt = (version: string, index: number): number =>
+    Number.parseInt(version.split('.')[index] ?? '0', 10);
+  const differences = Array.from({ length: count }, (_, at) => numberAt(left, at) - numberAt(right, at));
+  return differences.find((one) => one !== 0) ?? 0;
 }
 
 /** The nodes of a cluster that need a feature and lack it. For the node that does the work, ask `supports`. */

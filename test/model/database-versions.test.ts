@@ -16,6 +16,7 @@ test.for([
   ['postgres', undefined, undefined, 'dump'],
   ['mariadb', '1:10.11.9+maria~ubu2204', '1:11.4.5+maria~ubu2404', 'in-place'],
   ['mariadb', '1:11.8.1+maria~ubu2404', '1:11.4.5+maria~ubu2404', 'backwards'],
+  ['mariadb', '1:11.4.5+maria~ubu2404', '1:11.4.3+maria~ubu2404', 'in-place'],
 ])('%s from %s to %s: %s', ([kind, from, to, way]) => {
   expect(upgradeWayOf(kind, image(from), image(to))).toBe(way);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import { features } from '../../src/model/node-features.ts';
-import { clusterGap, nodesLacking, supports } from '../../src/model/node-version.ts';
+import { clusterGap, compareVersions, nodesLacking, supports } from '../../src/model/node-version.ts';
 import { fc } from '../property.ts';
 
 const names = Object.keys(features);
@@ -16,6 +16,17 @@ test.for([
   ['', true],
 ])('a node with version "%s" has a feature of 0.5: %s', ([daemonVersion, expected]) => {
   expect(supports({ daemonVersion }, 'pathStandby')).toBe(expected);
+});
+
+test.for([
+  ['0.7.0', '0.7.1', -1],
+  ['0.7.0', '0.7', 0],
+  ['0.7.1', '0.7', 1],
+  ['0.7.1-rc.1', '0.7.1', 0],
+  ['0.7.10', '0.7.2', 1],
+  ['0.8.0', '0.7.1', 1],
+])('version %s compares with %s as %i', ([left, right, sign]) => {
+  expect(Math.sign(compareVersions(left, right))).toBe(sign);
 });
 
 test('this version has every feature', () => {

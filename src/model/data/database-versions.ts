@@ -25,7 +25,7 @@ export function serverVersionOf(kind: DatabaseKind, { environment, tag }: Versio
 
 export function upgradeWayOf(kind: DatabaseKind, present: VersionFacts, next: VersionFacts): UpgradeWay {
   const [from, to] = [serverVersionOf(kind, present), serverVersionOf(kind, next)];
-  if (from !== '' && to !== '' && compareVersions(to, from) < 0) return 'backwards';
+  if (from !== '' && to !== '' && compareVersions(to, from, 2) < 0) return 'backwards';
   if (kind !== 'postgres') return 'in-place';
   const isSameMajor = from !== '' && from.split('.')[0] === to.split('.')[0];
   return isSameMajor && debianOf(present) === debianOf(next) ? 'in-place' : 'dump';
