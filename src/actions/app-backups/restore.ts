@@ -62,8 +62,8 @@ export type RestoreSource = {
   readonly fetch: (restoring: Restoring, part: Part, target: Target) => Promise<string>;
   /** Gives the leader the images that no registry has. */
   readonly loadImages: (restoring: Restoring) => Promise<void>;
-  /** Runs before the application stops. If it throws, the restore is undone. */
-  readonly beforeStop?: (restoring: Restoring) => Promise<void>;
+  /** Runs before the application stops. If it throws, the restore is undone: after `restartOnUndo`, with a restart. */
+  readonly beforeStop?: (restoring: Restoring, restartOnUndo: () => Promise<void>) => Promise<void>;
   /** Throws if the loaded data is wrong, which undoes the restore. */
   readonly afterLoad?: (restoring: Restoring) => Promise<void>;
   /** Follows as soon as the application has the data, even if the command was cancelled. */
@@ -207,20 +207,14 @@ async function replace(restoring: Restoring): Promise<void> {
       ]),
     ),
   }));
-  await restoring.beforeStop?.(restoring);
+  await restoring.beforeStop?.(restoring, () => noteFetched(restoring, early));
   if (services.length > 0) await control.stop({ projectName: project, services: [], stopGraceMs: null });
   await restoring.holds.setHostnames(
     hostnamesToRestore(restoring).map((one) => ({ ...one, projectName: project })),
   );
   if (!isDataOnly) await relay(restoring, upForRestore(context, caller, deployment));
   const fetched = await fetchAll(restoring, { isDeployed: true, known: early });
-  await note(({ staged }) => ({
-    staged: staged.map((one) => ({
-      ...one,
-      inode: fetched.find((other) => isSameTarget(one, other))?.inode,
-      sharers: fetched.find((other) => isSameTarget(one, other))?.sharers,
-    })),
-  }));
+  await noteFetched(restoring, fetched);
   const swaps = fetched.map(({ part, nodeId: id, place, labels, inode, sharers }) => ({
     nodeId: id,
     place,
@@ -259,6 +253,17 @@ async function replace(restoring: Restoring): Promise<void> {
     )
       table.put(overrideRecords, project, { text: backup.override });
   });
+}
+
+/** From now on, an undo restarts the application, and puts back those of these places that were exchanged. */
+function noteFetched({ note }: Restoring, fetched: readonly Fetched[]): Promise<void> {
+  return note(({ staged }) => ({
+    staged: staged.map((one) => ({
+      ...one,
+      inode: fetched.find((other) => isSameTarget(one, other))?.inode,
+      sharers: fetched.find((other) => isSameTarget(one, other))?.sharers,
+    })),
+  }));
 }
 
 function deploymentOf({

@@ -12,7 +12,7 @@ import { changeRecord } from '../app-backups/restore-record.ts';
 import { relay, restoreFrom, type Restoring } from '../app-backups/restore.ts';
 import type { Caller } from '../caller.ts';
 import { ask } from '../data-steps/backup-steps.ts';
-import type { Command } from '../data-steps/command.ts';
+import { type Command, never } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { whenSwitched } from '../ingress/maintenance.ts';
 import { follow } from '../projects/follow-change.ts';
@@ -39,8 +39,8 @@ export async function upgradeThroughDump(
 ): Promise<void> {
   const server = { image, target: mountPointFor(database, next) };
   const overrideChange = await editedOverride(command, database, { server, caller });
-  const load =
-    loadCommandOf(storedRecipe('postgres'), { keepsLogins: false }) + scripts.gatherStatistics;
+  const recipe = loadCommandOf(storedRecipe('postgres'), { keepsLogins: false });
+  const load = scripts.closeServer + recipe + scripts.gatherStatistics;
   const source = emptyVolumeSource(command, database, {
     service: database.service.name,
     dump: '',
@@ -48,22 +48,24 @@ export async function upgradeThroughDump(
   });
   const backup = withServer(source.backup, database, { ...server, override: overrideChange.text });
   let formerRows = '';
-  const beforeStop = async (restoring: Restoring): Promise<void> => {
+  const beforeStop = async (restoring: Restoring, restartOnUndo: () => Promise<void>): Promise<void> => {
     requireUnchanged(restoring, database, overrideChange);
     await stopWriters(restoring, database);
+    await restartOnUndo();
+    // NOTE: not cancelled with the command, because the script has to put the server's files back.
+    await readFrom({ ...restoring, signal: never }, database, scripts.closeServer);
     await dumpBesideVolume(restoring, database);
-    formerRows = await readFrom(restoring, database, scripts.countRows + scripts.requireNoClients);
+    formerRows = await readFrom(restoring, database, scripts.countRows);
   };
   const afterLoad = async (restoring: Restoring): Promise<void> => {
     const event = { kind: 'progress', id: 'Rows' } as const;
     restoring.report({ ...event, status: 'working', text: 'Comparing' });
     const rows = await readFrom(restoring, database, scripts.countRows);
     if (rows !== formerRows)
-      throw backupFailure(
-        `the new database has ${rows}, but the former one has ${formerRows}`,
-        'stop whatever writes to it from outside the application, and upgrade again',
-      );
+      throw backupFailure(`the new database has ${rows}, but the former one has ${formerRows}`);
     restoring.report({ ...event, status: 'done', text: 'Equal', details: rows });
+    // The next start opens the server. By then, the upgrade can't be undone.
+    await stopServices(restoring, [database.service.name]);
   };
   await restoreFrom(
     command,
@@ -143,7 +145,7 @@ function requireUnchanged(
 
 /** Shows the maintenance page, and stops all other services. */
 async function stopWriters(restoring: Restoring, { service }: DeployedDatabase): Promise<void> {
-  const { context, project, caller, signal } = restoring;
+  const { context, project, signal } = restoring;
   await context.records.edit((table) => {
     const hasClosedSite = table.get(maintenances, project) === null;
     if (hasClosedSite) table.put(maintenances, project, { allow: [] });
@@ -154,7 +156,11 @@ async function stopWriters(restoring: Restoring, { service }: DeployedDatabase):
     .services(project)
     .filter(({ id, run, desired }) => id !== service.id && run === undefined && desired !== 'removed')
     .map((one) => one.name);
-  if (services.length === 0) return;
+  if (services.length > 0) await stopServices(restoring, services);
+}
+
+async function stopServices(restoring: Restoring, services: readonly string[]): Promise<void> {
+  const { context, project, caller } = restoring;
   const stopping = follow(context, caller, project, 'stopped', null, () =>
     context.control.stop({ projectName: project, services, stopGraceMs: null }),
   );

@@ -76,13 +76,6 @@ test('another major version on the same files is refused, and so is an upgrade b
   expect(await state()).toBe('17|50');
 });
 
-test('an upgrade does not go on beside a client that could write', async () => {
-  await world.ok(['exec', '-d', 'shop-db-1', 'psql', '-c', 'select pg_sleep(200)']);
-  expect((await run('database upgrade shop --to 18')).stderr).toContain('close the connections');
-  await expect.poll(state, patiently).toBe('17|50');
-  await sql("select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'");
-});
-
 test('a dump that the new server rejects leaves the former one in service', async () => {
   await sql("alter table orders add constraint old check (version() like 'PostgreSQL 17%')");
   expect((await run('database upgrade shop --to 18')).stderr).toContain('violates check constraint');
