@@ -26,6 +26,9 @@ describe('the Dockerfile', () => {
   test.for([
     ['npm with a lock file', node({}, { 'package-lock.json': '' }), 'npm ci'],
     ['npm without one', node(), 'npm install --cache'],
+    ['install scripts for npm 12', node(), 'dangerously-allow-all-scripts'],
+    ['its own choice of scripts', node({ allowScripts: {} }), 'allow-remote=all\n'],
+    ['that choice in .npmrc', node({}, { '.npmrc': 'allow-scripts=sharp' }), 'allow-remote=all\n'],
     ['an old pnpm', node({}, { 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }), 'pnpm@8'],
     [
       'the named manager among leftovers',
