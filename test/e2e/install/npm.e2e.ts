@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -8,7 +8,7 @@ import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { checkout, ok } from './packages.ts';
 
-// With the machine's own npm and Node.js. It downloads the dependencies, or has them in its cache.
+// With the machine's own Node.js. npm downloads the dependencies, or has them in its cache.
 const dir = mkdtempSync(join(tmpdir(), 'npm-'));
 const PATH = (process.env['PATH'] ?? '')
   .split(':')
@@ -37,19 +37,35 @@ const fromTarball = `ln -s ${checkout}/node_modules; npm pack --pack-destination
 const fromGit =
   'git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm all';
 
+const installCommandIn = (page: string) =>
+  /npm install --global .*REPOSITORY_URL/.exec(readFileSync(join(checkout, page), 'utf8'))[0];
+const fromReadme = `${installCommandIn('README.md').replace('REPOSITORY_URL', 'file://$PWD/../source')} --prefix "$PWD"`;
+
+test.for(['docs/install.md', 'docs/guide/install.md'])("%s has the README's install command", (page) => {
+  expect(installCommandIn(page)).toBe(installCommandIn('README.md'));
+});
+
 test.for([
-  ['the packed tarball, locally', fromTarball, 'npm install ../flotilla-*.tgz', 'node_modules/.bin'],
+  [11, 'the packed tarball, locally', fromTarball, 'npm install ../flotilla-*.tgz', 'node_modules/.bin'],
   [
-    'a git URL, globally',
-    fromGit,
-    'npm install --global --prefix "$PWD" "git+file://$PWD/../source"',
+    12,
+    'the packed tarball, globally',
+    fromTarball,
+    'npm install -g --prefix "$PWD" ../flotilla-*.tgz',
     'bin',
   ],
+  ...[10, 11, 12].map((major) => [
+    major,
+    "a git URL with the README's command",
+    fromGit,
+    fromReadme,
+    'bin',
+  ]),
 ] as const)(
-  'npm installs %s, and the command runs an application without the checkout',
+  'npm %i installs %s, and the command runs an application without the checkout',
   { timeout: 400_000 },
-  async ([name, publish, install, bin]) => {
-    const base = join(dir, name.replaceAll(/\W/g, ''));
+  async ([major, name, publish, install, bin]) => {
+    const base = join(dir, major + name.replaceAll(/\W/g, ''));
     const [source, project] = [join(base, 'source'), join(base, 'project')];
     for (const one of [source, project]) mkdirSync(one, { recursive: true });
     writeFileSync(join(project, 'package.json'), '{}');
@@ -58,7 +74,8 @@ test.for([
       checkout,
     );
     await host(publish, source);
-    await host(install, project);
+    await host(`npm install --prefix ${base}/npm npm@${major}`, base);
+    await host(`PATH=${base}/npm/node_modules/.bin:$PATH; npm -v | grep ^${major}; ${install}`, project);
     rmSync(source, { recursive: true });
 
     const machine = lab.machines[0] as Machine;
