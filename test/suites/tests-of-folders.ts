@@ -26,6 +26,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/product/{dropped-data,changed-mounts,renamed-services,generated,networks-volumes,former-password}',
     'e2e/cluster/{data*,volume-move,path-moves,shared-storage,home,members}',
   ],
+  'src/actions/databases': ['e2e/product/database-upgrade*', 'e2e/releases/*-data'],
   'src/actions/git': [
     'e2e/product/{generated*,git-statuses,kept-choices,settings}',
     'e2e/releases/*-pushes*',

@@ -5,7 +5,7 @@
 #   VM_ACCEL (kvm if /dev/kvm works, otherwise tcg)   VM_MEMORY (4G)   VM_CPUS (2)   VM_SUITE (trixie)
 #   VM_ARCH (amd64): with arm64, the checks are `basics native encrypted` by default
 #   VM_DIR (/var/cache/flotilla/vm)   VM_LIMIT: seconds for each boot (14400)
-#   RELEASE (df04ae64): the commit whose package `upgrade` begins with
+#   RELEASE (4316e418): the commit whose package `upgrade` begins with
 #   VM_TESTS: words for vitest instead of a suite's directory, such as files or `test/e2e/product --shard=1/2`
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -96,7 +96,7 @@ if [[ " ${checks[*]} " =~ \ (package|upgrade|tutorial|rootless|lima|basics)\  ]]
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 packaging/build.sh "$work/flotilla" "$arch" >/dev/null
 fi
 if [[ " ${checks[*]} " == *" upgrade "* ]]; then
-  release=${RELEASE:-df04ae64}
+  release=${RELEASE:-4316e418}
   program=$(scripts/build-release.sh "$release")
   git archive "$release" docs | tar -x -C "${program%/bin/*}"
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 "${program%/bin/*}/packaging/build.sh" "$work/flotilla/former" "$arch" >/dev/null

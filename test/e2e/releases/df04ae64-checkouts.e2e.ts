@@ -1,12 +1,9 @@
-import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { programVersion } from '../../../src/base/version.ts';
 import { flotilla, type Machine } from '../../lab/machine.ts';
-import { runProcess } from '../../run-process.ts';
 import { needDebian } from '../programs.ts';
+import { runInCheckout, runsOf } from './checkouts.ts';
 import { commandOf, linesOf, type ReleaseLab, upgrade, useRelease, writeFiles } from './release.ts';
 
 // A laptop uses what 0.6.0 has added, on two servers. Its checkouts are linked to these applications:
@@ -34,23 +31,8 @@ const ok = (line: string, ...more: string[]): Promise<string> =>
 const inService = (project: string, service: string, script: string): Promise<string> =>
   ok(`compose -p ${project} exec -T ${service} sh -ec`, script);
 
-/** Runs a command in an application's checkout. The laptop's `ssh` only enters the manager, so it sends no packets. */
-async function inCheckout(project: string, line: string, program = installed): Promise<string> {
-  const ssh = `#!/bin/sh\nexec ${manager.dir}/shell ${installed} system serve-stdio\n`;
-  writeFileSync(join(laptop.dir, 'ssh'), ssh, { mode: 0o755 });
-  // Only the link knows the application's name, because the directory has another.
-  const cwd = join(laptop.dir, `${project}-code`);
-  const env = {
-    HOME: laptop.dir,
-    PATH: `${laptop.dir}:${process.env['PATH']}`,
-    FLOTILLA_ROOT: join(laptop.dir, 'root'),
-    FLOTILLA_RUN: join(laptop.dir, 'run'),
-  };
-  const start = () => spawn('unshare', ['--net', program, ...line.split(' ')], { cwd, env });
-  const { code, stdout, stderr } = await runProcess(start, { timeoutMs: 180_000 });
-  expect(code, `${project}: ${line}\n${stdout}${stderr}`).toBe(0);
-  return stdout + stderr;
-}
+const inCheckout = (project: string, line: string, program = installed): Promise<string> =>
+  runInCheckout({ laptop, manager, installed, program }, project, line);
 
 const idle = 'image: busybox, command: sleep 1d, stop_signal: KILL';
 const standby = 'x-standby: {every: 5s, max_pause: 10s}';
@@ -96,13 +78,7 @@ async function addRow(name: string): Promise<void> {
     .toSatisfy(([one, other]) => one === other && Date.parse(one) > writtenMs);
 }
 
-/** The ID and the start time of each container. */
-async function runs(...projects: string[]): Promise<string[]> {
-  const ids = await Promise.all(projects.map((project) => ok(`compose -p ${project} ps -q`)));
-  return linesOf(
-    await ok('inspect --format', '{{.Id}} {{.State.StartedAt}}', ...ids.flatMap(linesOf)),
-  ).sort();
-}
+const runs = (...projects: string[]) => runsOf(commandOf(installed, manager), projects);
 
 test(
   'the release stores links, options, large files, a joint copy, kept data and a trial',

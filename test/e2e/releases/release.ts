@@ -22,6 +22,7 @@ export const releases = {
   '4068f098': '0.4.0',
   '1640a609': '0.5.0',
   df04ae64: '0.6.0',
+  '4316e418': '0.7.0',
 } as const;
 export type Release = keyof typeof releases;
 

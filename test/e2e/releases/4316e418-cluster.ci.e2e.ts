@@ -1,0 +1,3 @@
+import { testClusterUpgradeFrom } from './cluster.ts';
+
+testClusterUpgradeFrom('4316e418', 'embedded');

@@ -1,0 +1,3 @@
+import { testUsedShopFrom } from './used-shop.ts';
+
+testUsedShopFrom('4316e418');

@@ -1,0 +1,3 @@
+import { testUpgradeFrom } from './one-machine.ts';
+
+testUpgradeFrom('4316e418');
