@@ -93,5 +93,7 @@ test.for([
     );
     expect(await ok(machine, `${base}/copy/bin/flotilla ps --format '{{.Names}}'`)).toBe('hello-web-1');
     await ok(machine, `${compose} down -t 0; ${base}/copy/packaging/take-over.sh`);
+    // All installations together would take too long for the last hook.
+    rmSync(base, { recursive: true });
   },
 );
