@@ -6,9 +6,9 @@ import { print } from '../demo-print.ts';
 import { exampleFiles } from '../patroni/shop.ts';
 import { home, type Shop } from './shop.ts';
 
-const page = readFileSync(join(home, 'docs/move-to-patroni.md'), 'utf8');
+const page = readFileSync(join(home, 'examples/patroni/moving.md'), 'utf8');
 
-/** Follows docs/move-to-patroni.md: it goes back after the import, and then moves for good. */
+/** Follows examples/patroni/moving.md: it goes back after the import, and then moves for good. */
 export async function moveToPatroni(shop: Shop): Promise<void> {
   await follow(shop, 'Prepare');
   const former = await shop.type('cat compose.yaml');
