@@ -1,6 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { ImageInfo } from '../model/container.ts';
+import { dataDirIn } from '../model/data/databases.ts';
 import type { TaskImage } from '../model/task-object.ts';
 
 /** The properties of an image that concern its containers. */
@@ -8,6 +9,7 @@ export function taskImageOf({ id, config, ...image }: ImageInfo): TaskImage {
   const { volumes, healthcheck, entrypoint, cmd, exposedPorts } = config;
   const { createdMs, sizeBytes, os, architecture } = image;
   const ports = exposedPorts.filter((one) => one.length <= wordLengthMax);
+  const dataDir = dataDirIn(config.env);
   return {
     id,
     hasVolumes: volumes.length > 0,
@@ -15,6 +17,7 @@ export function taskImageOf({ id, config, ...image }: ImageInfo): TaskImage {
     hasHealthcheck: healthcheck !== null && healthcheck.test[0] !== 'NONE',
     ...(entrypoint.length === 0 ? {} : { entrypoint: cut(entrypoint) }),
     ...(cmd.length === 0 ? {} : { cmd: cut(cmd) }),
+    ...(dataDir === undefined || dataDir.length > shownLengthMax ? {} : { dataDir }),
     ...(ports.length === 0 ? {} : { exposedPorts: ports.slice(0, exposedPortsMax) }),
     origin: {
       createdMs: isTime(createdMs) ? createdMs : 0,

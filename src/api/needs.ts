@@ -82,9 +82,15 @@ export const measureDataOnNode = operation({
   path: '/v1/node/data/measure',
   summary:
     'Measure a path or a volume of the node, for up to ten seconds. `ageMs`: the time since a file was last ' +
-    'written; null if it has none',
+    'written; null if it has none. `database`: it has the directory of a database, or one that is a single file',
   body: message(object({ source: text })),
-  response: message(object({ sizeBytes: number, ageMs: nullable(number) })),
+  response: message(
+    object({
+      sizeBytes: number,
+      ageMs: nullable(number),
+      database: optional(oneOf('directory', 'file')),
+    }),
+  ),
 });
 
 export const tryLoginOnNode = operation({

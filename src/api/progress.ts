@@ -45,6 +45,6 @@ export const changeEvent: Shape<ChangeEvent> = named(
       awaited: optional(awaitedChange),
     }),
     warning: object({ kind: oneOf('warning'), code: text, message: text }),
-    done: object({ kind: oneOf('done') }),
+    done: object({ kind: oneOf('done'), spared: optional(listOf(text)) }),
   }),
 );

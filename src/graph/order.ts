@@ -54,6 +54,14 @@ export function withDependencies(
   );
 }
 
+/** The services that have run to their end before this one starts, also through other dependencies. */
+export function completedBefore(graph: Graph, name: string): string[] {
+  const awaited = withDependencies(graph, [name], { withOptional: true })
+    .flatMap((one) => graph.needs.get(one) ?? [])
+    .filter((edge) => edge.condition === 'service_completed_successfully');
+  return [...new Set(awaited.map((edge) => edge.to))];
+}
+
 /**
  * The services that must be restarted because the named ones are replaced, without the named ones; sorted.
  */

@@ -20,7 +20,7 @@ import {
   volumesSetAside,
   withAnonymousSetAside,
 } from '../cluster/decide/locations/set-aside.ts';
-import { onlyWarns } from '../cluster/decide/harms/change.ts';
+import { isGuarded } from '../cluster/decide/harms/intent.ts';
 import {
   decideRemoveNode,
   decideUpdateNode,
@@ -46,7 +46,8 @@ import { withPut } from '../cluster/decide/docker-clients/service-put.ts';
 import { decideStack, type StackDecision } from '../cluster/decide/stack.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
 import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
-import type { PreparedDeployment } from '../model/deployment.ts';
+import type { DeploymentFacts } from '../model/data/harm-facts.ts';
+import type { InformedDeployment, PreparedDeployment } from '../model/deployment.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
 import type { ChangeEvent, Goal } from '../model/progress.ts';
@@ -76,6 +77,8 @@ export type ControlResponse = {
   readonly releaseId?: string | undefined;
   /** The revision whose deployment has begun. */
   readonly revisionId?: string | undefined;
+  /** The services that a rollback has left as they were. */
+  readonly spared?: readonly string[];
   readonly warnings: readonly Warning[];
 };
 
@@ -93,17 +96,19 @@ export type Control = {
   readonly check: (deployment: PreparedDeployment) => Promise<CheckedDeployment>;
   /** `checked`: the result of `check` for the same deployment; it is used if nothing has changed since. */
   readonly deploy: (
-    deployment: PreparedDeployment,
+    deployment: InformedDeployment,
     checked?: CheckedDeployment,
     anonymousVolumes?: Dropping['anonymousVolumes'],
   ) => Promise<ControlResponse>;
   /** Restores a revision of the application; null for the one before the current. `restored`: its number. */
-  readonly rollback: (options: Rollback) => Promise<ControlResponse & { readonly restored: number }>;
+  readonly rollback: (
+    options: Rollback & DeploymentFacts,
+  ) => Promise<ControlResponse & { readonly restored: number }>;
   /** Makes a release fail, if it is still open. */
   readonly cancelRelease: (projectName: string, releaseId: string) => Promise<void>;
   /** Restores the definition that a service had before its last update. */
   readonly rollbackService: (
-    of: Pick<PreparedDeployment, 'missingFiles'> & {
+    of: DeploymentFacts & {
       readonly projectName: string;
       readonly serviceName: string;
     },
@@ -189,7 +194,13 @@ export function createControl(options: {
       const { changes, services, warnings = [] } = decide(view, idGenerator);
       return {
         changes,
-        result: { services, warnings, ...begunRelease(view, changes), ...begunDeployment(changes) },
+        result: {
+          services,
+          warnings,
+          ...begunRelease(view, changes),
+          ...begunDeployment(changes),
+          ...sparedServices(changes),
+        },
       };
     });
     return { revision, ...result };
@@ -215,7 +226,7 @@ export function createControl(options: {
         const dropping = {
           projectName: deployment.project.name,
           anonymousVolumes,
-          isImplicit: !onlyWarns(deployment),
+          isImplicit: isGuarded(deployment),
         };
         return anonymousVolumes.length === 0
           ? decision
@@ -244,10 +255,11 @@ export function createControl(options: {
         return withServices(isMeant ? failRelease(view, projectName, failing) : []);
       });
     },
-    rollbackService: ({ missingFiles = [], ...one }) =>
-      change((view, idGenerator) =>
-        accepted(decideStack(view, { ...serviceRollback(view, one), missingFiles }, idGenerator)),
-      ),
+    rollbackService: ({ projectName, serviceName, ...facts }) =>
+      change((view, idGenerator) => {
+        const deployment = { ...serviceRollback(view, { projectName, serviceName }), ...facts };
+        return accepted(decideStack(view, deployment, idGenerator));
+      }),
     stop: (one) => changeServices(one, (view) => withServices(decideStop(view, one))),
     start: (one) =>
       changeServices(one, (view) => {
@@ -336,6 +348,16 @@ function begunDeployment(changes: readonly Change[]): Pick<ControlResponse, 'rev
   for (const change of changes)
     if (change.kind === 'put' && change.object.kind === 'revision' && change.object.deployment?.awaited)
       return { revisionId: change.object.id };
+  return {};
+}
+
+function sparedServices(changes: readonly Change[]): Pick<ControlResponse, 'spared'> {
+  for (const change of changes) {
+    if (change.kind !== 'put' || change.object.kind !== 'revision') continue;
+    const { services, deployment: { restores, spared: parts = [] } = {} } = change.object;
+    const spared = Object.keys(services).filter((name) => parts.includes(`services.${name}`));
+    if (restores !== undefined && spared.length > 0) return { spared };
+  }
   return {};
 }
 

@@ -187,6 +187,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
       hasHealthcheck: flag,
       entrypoint: optional(texts),
       cmd: optional(texts),
+      dataDir: optional(text),
       exposedPorts: optional(texts),
       origin: optional(
         struct<ImageOrigin>({ createdMs: time, sizeBytes: number, os: text, architecture: text }),

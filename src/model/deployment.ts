@@ -1,11 +1,8 @@
-import type { MissingFiles } from './data/data-record.ts';
 import type { FormerVersion, PinnedImage, ServiceRun, SourceFile } from './objects.ts';
 import type { Project, Service } from './project.ts';
 import type { DeploymentRequest } from './revisions/deployment-record.ts';
 import type { KeptSource, RevisionSource } from './revisions/revision-source.ts';
-import type { UnlistedChange } from './data/placed-files.ts';
-import type { ImageCommand } from './data/database-server.ts';
-import type { HarmFacts } from './data/harm-facts.ts';
+import type { DeploymentFacts } from './data/harm-facts.ts';
 
 /** What `compose up` sends to the manager: the canonical project with the contents of its files. */
 export type Deployment = {
@@ -65,57 +62,49 @@ export type StandaloneContainer = {
 };
 
 /** A deployment, completed with information from this machine and the store. */
-export type PreparedDeployment = Deployment & {
-  /** The node that received the deployment: host paths refer to its files. */
-  readonly nodeId?: string;
-  /** The directory in which it may mount anything; see `ProjectObject`. */
-  readonly ownDir?: string;
-  /** Its paths have got the application's places on the nodes. */
-  readonly hasPlaces?: boolean;
-  /** The paths in `files` that its node has with the same content, and that services mount where they are. */
-  readonly sameInPlace?: readonly string[];
-  readonly unlistedChanges?: readonly UnlistedChange[];
-  /** Service name → its current image. A different image is a change, even if it has the same name. */
-  readonly images?: Readonly<Record<string, PinnedImage>>;
-  /** Image ID → its command, for the images that the leader has, and whose services mount something. */
-  readonly imageCommands?: Readonly<Record<string, ImageCommand>>;
-  /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */
-  readonly logins?: Readonly<Record<string, string>>;
-  /** If it comes from another directory: what the paths there lack. Paths that could not be compared are absent. */
-  readonly missingFiles?: readonly MissingFiles[];
-  /** The databases that nodes have found in data which a new writer would share: see `ContestedData`. */
-  readonly foundDatabases?: readonly string[];
-  readonly harmFacts?: HarmFacts | undefined;
-  /** By the places that a new PostgreSQL would open: each directory in it with a database, and its major version. */
-  readonly postgresVersions?: ReadonlyMap<string, readonly (readonly [string, string])[]>;
-  /** See `DeploymentRecord`. */
-  readonly spared?: readonly string[];
-  readonly declinedPlaces?: readonly string[];
-  /** By the name of each service whose paths were looked for: see `ServiceObject`. */
-  readonly nodesWithFiles?: ReadonlyMap<string, readonly string[]>;
-  /** Its revision's source if there is no `loadedFrom`. Absent: the present one stays. */
-  readonly kept?: KeptSource | null;
-  /** The store can't have records, so the revision holds `loadedFrom` itself. */
-  readonly isSourceInline?: boolean;
-  /** The versions of services to restore, for a rollback. */
-  readonly versions?: Readonly<Record<string, FormerVersion>>;
-  /** The one-off services that a rollback restores without running them again. */
-  readonly completed?: readonly string[];
-  /** It returns a failed release to the previous revision, so it is neither a revision nor a release itself. */
-  readonly isReturn?: boolean;
-  /** The time after which an atomic deployment fails. */
-  readonly releaseMsMax?: number;
-  readonly request?: DeploymentRequest | undefined;
-  /** The number of the revision that a rollback restores. */
-  readonly restores?: number;
-  /** See `DeploymentRecord`. */
-  readonly restoredFrom?: string;
-  /**
-   * The one service that it puts, and what that has to be until then: see cluster/decide/docker-
-   * clients/service-put.ts.
-   */
-  readonly put?: { readonly serviceName: string; readonly replaced: string };
-};
+export type PreparedDeployment = Deployment &
+  Partial<DeploymentFacts> & {
+    /** The node that received the deployment: host paths refer to its files. */
+    readonly nodeId?: string;
+    /** The directory in which it may mount anything; see `ProjectObject`. */
+    readonly ownDir?: string;
+    /** Its paths have got the application's places on the nodes. */
+    readonly hasPlaces?: boolean;
+    /** Service name → its current image. A different image is a change, even if it has the same name. */
+    readonly images?: Readonly<Record<string, PinnedImage>>;
+    /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */
+    readonly logins?: Readonly<Record<string, string>>;
+    /** See `DeploymentRecord`. */
+    readonly spared?: readonly string[];
+    readonly declinedPlaces?: readonly string[];
+    /** By the name of each service whose paths were looked for: see `ServiceObject`. */
+    readonly nodesWithFiles?: ReadonlyMap<string, readonly string[]>;
+    /** Its revision's source if there is no `loadedFrom`. Absent: the present one stays. */
+    readonly kept?: KeptSource | null;
+    /** The store can't have records, so the revision holds `loadedFrom` itself. */
+    readonly isSourceInline?: boolean;
+    /** The versions of services to restore, for a rollback. */
+    readonly versions?: Readonly<Record<string, FormerVersion>>;
+    /** The one-off services that a rollback restores without running them again. */
+    readonly completed?: readonly string[];
+    /** It returns a failed release to the previous revision, so it is neither a revision nor a release itself. */
+    readonly isReturn?: boolean;
+    /** The time after which an atomic deployment fails. */
+    readonly releaseMsMax?: number;
+    readonly request?: DeploymentRequest | undefined;
+    /** The number of the revision that a rollback restores. */
+    readonly restores?: number;
+    /** See `DeploymentRecord`. */
+    readonly restoredFrom?: string;
+    /**
+     * The one service that it puts, and what that has to be until then: see cluster/decide/docker-
+     * clients/service-put.ts.
+     */
+    readonly put?: { readonly serviceName: string; readonly replaced: string };
+  };
+
+/** A deployment that is ready to be decided. */
+export type InformedDeployment = PreparedDeployment & DeploymentFacts;
 
 export type DeploymentOptions = {
   /** Only these services and their dependencies; empty: all. */

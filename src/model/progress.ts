@@ -59,7 +59,8 @@ export type AwaitedChange = {
 export type ChangeEvent =
   | ProgressEvent
   | { readonly kind: 'warning'; readonly code: string; readonly message: string }
-  | { readonly kind: 'done' };
+  /** `spared`: the services that a rollback has left as they were. */
+  | { readonly kind: 'done'; readonly spared?: readonly string[] | undefined };
 
 /** The state that such a call waits for before it returns `done`. */
 export type Goal = 'created' | 'started' | 'healthy' | 'stopped' | 'removed' | 'restarted';

@@ -128,6 +128,8 @@ export type TaskImage = {
   /** To show what its containers run, so very long ones are cut; missing if it has none. */
   readonly entrypoint?: readonly string[];
   readonly cmd?: readonly string[];
+  /** Its variable that names the data directory of a database, such as `PGDATA`. */
+  readonly dataDir?: string | undefined;
   /** `80/tcp`. Missing if there are none. */
   readonly exposedPorts?: readonly string[];
   readonly origin?: ImageOrigin;

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { programVersion } from '../../src/base/version.ts';
 import { changeOf } from '../../src/cluster/decide/harms/change.ts';
 import { dataSwitchesOf } from '../../src/cluster/decide/harms/data-switches.ts';
 import { loginChangesOf } from '../../src/cluster/decide/harms/login-changes.ts';
@@ -15,51 +14,20 @@ import { databaseFiles } from '../../src/init/databases.ts';
 import { withAdditions } from '../../src/spec/print/add-to-file.ts';
 import { withDatabasesOf, withRemovedDatabases } from '../../src/spec/print/edit-databases.ts';
 import { fc } from '../property.ts';
-import { deployment, service, World } from './world.ts';
+import {
+  fileOf,
+  late,
+  on,
+  push,
+  rollback,
+  running,
+  settings,
+  web,
+  worldAfter,
+  written,
+} from './harms-rig.ts';
+import { service } from './world.ts';
 import { releaseAdvice } from '../../src/cluster/decide/releases/release-outcome.ts';
-
-const on = (source, fields = {}) =>
-  service({
-    image: 'postgres',
-    volumes: [{ type: 'volume', source, target: '/var/lib/postgresql/data' }],
-    ...fields,
-  });
-const web = (V) => service({ environment: { V } });
-const fileOf = (services, keys = {}) =>
-  deployment(services, {
-    project: {
-      volumes: { a: { name: 'shop_a', ...keys }, b: { name: 'shop_b' }, c: { name: 'shop_c' } },
-    },
-    options: { removeOrphans: true },
-  });
-const push = { commit: 'abc' };
-const settings = { redeploy: { keptImages: [] } };
-const rollback = { redeploy: { keptImages: [], restores: 1 }, restores: 1 };
-const late = 4e12;
-const written = (times, rejectedLogins = []) => ({
-  harmFacts: {
-    askedMs: late,
-    rejectedLogins,
-    uses: new Map(
-      Object.entries(times).map(([key, writtenMs]) => [`shop_${key}`, { sizeBytes: 9, writtenMs }]),
-    ),
-  },
-});
-
-function worldAfter(...files) {
-  const world = new World({ daemonVersion: programVersion });
-  for (const one of files) {
-    expect(world.up(one).isRefused).toBe(false);
-    world.settle();
-  }
-  return world;
-}
-const running = ({ view }) =>
-  servicesOfProject(view, 'shop')
-    .filter((one) => one.desired === 'running')
-    .map(({ name, spec }) => `${name}:${spec.volumes?.[0].source ?? spec.environment.V}`)
-    .sort()
-    .join(' ');
 
 const [first, second] = [fileOf({ db: on('a'), web: web('1') }), fileOf({ db: on('b'), web: web('2') })];
 test.for([

@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest';
-import { checkPostgresVersions } from '../../src/cluster/decide/harms/other-versions.ts';
+import { compareChange } from '../../src/cluster/decide/harms/compare.ts';
 import { postgresMajorOf } from '../../src/model/data/database-versions.ts';
 import { deployment, service, World } from './world.ts';
 
 const official = { entrypoint: ['docker-entrypoint.sh'], cmd: ['postgres'], env: ['PG_MAJOR=18'] };
 const volumes = [{ type: 'volume', source: 'a', target: '/var/lib/postgresql/data' }];
+const afterStep = {
+  depends_on: { step: { condition: 'service_completed_successfully', required: true } },
+};
 
 test.for([
   ['the official image', {}, 'error'],
@@ -20,19 +23,27 @@ test.for([
     { spec: { environment: { PGDATA: `${volumes[0].target}/18` } } },
     undefined,
   ],
+  ['a one-off that has the files first', { spec: afterStep, step: { volumes } }, 'warning'],
+  ['a one-off without the files', { spec: afterStep, step: {} }, 'error'],
+  [
+    'a command that empties the directory',
+    { spec: { command: ['sh', '-c', 'rm -r $PGDATA/*; exec postgres'] } },
+    'warning',
+  ],
+  ['a command with options', { spec: { command: ['postgres', '-N', '9'] } }, 'error'],
   ['a restore', { more: { restoredFrom: 'a backup' } }, undefined],
-])('the files of PostgreSQL 17 meet %s', ([, { spec, config, more }, severity]) => {
+])('the files of PostgreSQL 17 meet %s', ([, { spec, config, more, step }, severity]) => {
   const image = { ...official, ...config };
   const given = {
     ...deployment(
-      { db: service({ image: 'postgres:18', volumes, ...spec }) },
+      { db: service({ image: 'postgres:18', volumes, ...spec }), ...(step && { step: service(step) }) },
       { project: { volumes: { a: { name: 'shop_a' } } } },
     ),
     commit: 'abc',
     images: { db: { id: 'new', digest: null } },
     imageCommands: { new: { ...image, postgresMajor: postgresMajorOf(image) } },
-    postgresVersions: new Map([['shop_a', [['.', '17']]]]),
+    harmFacts: { postgresVersions: [['shop_a', [['.', '17']]]] },
     ...more,
   };
-  expect(checkPostgresVersions(new World().view, given)[0]?.severity).toBe(severity);
+  expect(compareChange(new World().view, given).diagnostics[0]?.severity).toBe(severity);
 });

@@ -34,7 +34,8 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/actions/{images,policy,scans}': ['e2e/product/image-*', 'e2e/cluster/*image*', 'e2e/images/*'],
   'src/actions/{projects,revisions}': [
-    'e2e/product/{plan,changes,image-habits,down,rerun,revision-files,settings}',
+    'e2e/product/{harmless-changes,plan,changes,image-habits,down,rerun,revision-files,settings}',
+    'e2e/cluster/follower-run',
     'operators/deployments/*',
   ],
   'src/{actions/docker-import,docker/import}': ['e2e/import/*', 'e2e/releases/*-import'],

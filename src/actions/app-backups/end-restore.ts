@@ -9,6 +9,7 @@ import {
   restoreRecords,
   type Staged,
 } from '../../model/backups/records.ts';
+import { noFacts } from '../../model/data/harm-facts.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { type Command, never, recordKeptPath, reportCopy, requireReady } from '../data-steps/command.ts';
 import { noteRestored } from '../data-steps/pause.ts';
@@ -109,7 +110,7 @@ async function undo(
   }
   const revision = queries.get('revision', formerRevisionId);
   if (revision !== null && presentRevisionOf(queries, project)?.id !== revision.id)
-    await control.rollback({ projectName: project, number: revision.number });
+    await control.rollback({ projectName: project, number: revision.number, ...noFacts });
   const services = queries
     .services(project)
     .filter((one) => Object.hasOwn(former, one.name) && one.desired !== 'removed');

@@ -2,7 +2,7 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import { furtherImagesOf } from '../../model/services/borrowed.ts';
-import type { PreparedDeployment } from '../../model/deployment.ts';
+import type { InformedDeployment, PreparedDeployment } from '../../model/deployment.ts';
 import { type ImagePolicy, policyFor } from '../../model/supply-chain/image-policy.ts';
 import type { PinnedImage, ServiceVersion } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -73,9 +73,9 @@ export class ImageGate {
    * Reports progress if that takes long, as a first scan does.
    */
   async *admit(
-    deployment: PreparedDeployment,
+    deployment: InformedDeployment,
     { isDryRun }: { readonly isDryRun: boolean },
-  ): AsyncGenerator<ChangeEvent, PreparedDeployment, undefined> {
+  ): AsyncGenerator<ChangeEvent, InformedDeployment, undefined> {
     if (isDryRun) return this.pinAsPlanned(deployment);
     const admitted = this.#pin(deployment, (use) =>
       this.#check(use, { isScanned: true, isStored: false }),
@@ -91,7 +91,7 @@ export class ImageGate {
   }
 
   /** For a dry run, which checks nothing here, but must not show a deployed digest as a change. */
-  pinAsPlanned(deployment: PreparedDeployment): Promise<PreparedDeployment> {
+  pinAsPlanned(deployment: InformedDeployment): Promise<InformedDeployment> {
     const deployed = this.#context.queries
       .services(deployment.project.name)
       .flatMap((one) => furtherImagesOf(one.spec).map(({ reference }) => reference));
@@ -101,9 +101,9 @@ export class ImageGate {
   }
 
   async #pin(
-    deployment: PreparedDeployment,
+    deployment: InformedDeployment,
     pinOf: (use: ImageUse) => Promise<PinnedImage | null>,
-  ): Promise<PreparedDeployment> {
+  ): Promise<InformedDeployment> {
     const images = { ...deployment.images };
     const [services, serviceHashes] = [
       { ...deployment.project.services },

@@ -10,8 +10,10 @@ import { timeout } from '../../base/clock.ts';
 import type { Engine } from '../../engine/engine.ts';
 import * as databaseRule from '../../model/data/database-files.ts';
 import { databases } from '../../model/data/databases.ts';
+import type { DataUse } from '../../model/data/harm-facts.ts';
 import { findDatabases } from '../../os/paths/find-databases.ts';
 import { resolveHostPath } from '../../os/paths/own-dir.ts';
+import { statFileSync } from '../../os/sync-files.ts';
 import { measureTrees } from '../../os/tree-size.ts';
 import { type Action, action } from '../action.ts';
 import { readPlainFile } from '../../os/plain-file.ts';
@@ -53,6 +55,7 @@ export const dataOnNodeActions: readonly Action[] = [
     return {
       sizeBytes,
       ageMs: modified === undefined ? null : Math.max(0, clock.nowMs() - modified.newestMs),
+      ...(path !== null && databaseIn(path)),
     };
   }),
   action(findUnloggedKeysOnNode, async ({ engine }, { body }, { signal }) =>
@@ -84,6 +87,13 @@ export const dataOnNodeActions: readonly Action[] = [
     return login.rejection.test(output) ? 'rejected' : 'unclear';
   }),
 ];
+
+function databaseIn(path: string): Pick<DataUse, 'database'> {
+  const { databases: found } = findDatabases(path, databaseRule, searchedEntriesMax);
+  if (found.length === 0) return {};
+  const hasDirectory = found.some((name) => statFileSync(join(path, name))?.isDirectory === true);
+  return { database: hasDirectory ? 'directory' : 'file' };
+}
 
 /** In: a path, or the name of a volume with its subpath. null: the node lacks that volume. */
 async function hostPathOf(engine: Engine, source: string): Promise<string | null> {

@@ -1,9 +1,13 @@
 import { taskImageOf } from '../../agent/task-image.ts';
+import { imageOf } from '../../cluster/decide/locations/service-facts.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { ImageCommand } from '../../model/data/database-server.ts';
 import { postgresMajorOf } from '../../model/data/database-versions.ts';
+import type { DeploymentFacts } from '../../model/data/harm-facts.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { TaskImage } from '../../model/task-object.ts';
 import type { Plan } from '../../model/plan.ts';
+import type { Context } from '../context.ts';
 import { wantedImages } from './preflight.ts';
 
 /** The properties of local images that a dry run needs, by reference. */
@@ -19,21 +23,25 @@ export async function imageFacts(
   return facts;
 }
 
-/** Adds the commands of the pinned images, which tell whether a service with mounts is a database server. */
-export async function withImageCommands(
-  engine: Engine,
+/** Reads the commands of the present and the next images. They tell whether a service with mounts is a database. */
+export async function imageCommandsOf(
+  { engine, queries }: Pick<Context, 'engine' | 'queries'>,
   deployment: PreparedDeployment,
-): Promise<PreparedDeployment> {
-  const { project, images = {} } = deployment;
-  const imageCommands = { ...deployment.imageCommands };
-  for (const [name, { id }] of Object.entries(images)) {
-    const { volumes = [], volumes_from: lenders = [] } = project.services[name] ?? {};
-    if (volumes.length + lenders.length === 0 || Object.hasOwn(imageCommands, id)) continue;
-    const image = await engine.images.get(id);
+): Promise<DeploymentFacts['imageCommands']> {
+  const { name: projectName, services } = deployment.project;
+  const next = Object.entries(services).map(([name, spec]) => ({
+    spec,
+    image: imageOf(deployment, name),
+  }));
+  const imageCommands: Record<string, ImageCommand> = {};
+  for (const { spec, image: pinned } of [...next, ...queries.services(projectName)]) {
+    const { volumes = [], volumes_from: lenders = [] } = spec;
+    if (pinned == null || volumes.length + lenders.length === 0 || pinned.id in imageCommands) continue;
+    const image = await engine.images.get(pinned.id);
     if (image !== null)
-      imageCommands[id] = { ...taskImageOf(image), postgresMajor: postgresMajorOf(image.config) };
+      imageCommands[pinned.id] = { ...taskImageOf(image), postgresMajor: postgresMajorOf(image.config) };
   }
-  return { ...deployment, imageCommands };
+  return imageCommands;
 }
 
 /** Images that `up` would pull or build. `settled`: the references that this node needn't have. */

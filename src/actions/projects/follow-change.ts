@@ -31,7 +31,7 @@ export async function* follow(
     yield isUntold && event.kind === 'progress' ? { ...event, awaited } : event;
     isUntold &&= event.kind !== 'progress';
   }
-  yield { kind: 'done' };
+  yield { kind: 'done', ...(result.spared && { spared: result.spared }) };
 }
 
 /** Reports the progress of a stored change, until its goal is reached. */

@@ -14,7 +14,12 @@ import { type LoginChange, loginChangesOf } from '../../cluster/decide/harms/log
 import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { newServersOf } from '../../cluster/decide/harms/other-versions.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
-import type { DataUse, HarmFacts } from '../../model/data/harm-facts.ts';
+import {
+  type DataUse,
+  type HarmFacts,
+  noFacts,
+  type PostgresVersions,
+} from '../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
@@ -35,9 +40,10 @@ export async function findHarmFacts(
   parts: Parts,
   deployment: PreparedDeployment,
   signal: AbortSignal,
-): Promise<HarmFacts | undefined> {
+): Promise<HarmFacts> {
+  const postgresVersions = await findPostgresVersions(parts, deployment, signal);
   const change = changeOf(parts.queries.view(), deployment);
-  if (change === null) return undefined;
+  if (change === null) return { ...noFacts.harmFacts, postgresVersions };
   const [uses, logins, unlogged] = await Promise.all([
     measureAll(parts, [...dataSwitchesOf(change), ...droppedMountsOf(change)], signal),
     Promise.all(
@@ -51,23 +57,21 @@ export async function findHarmFacts(
   ]);
   return {
     askedMs: parts.clock.nowMs(),
-    uses,
+    uses: [...uses],
     rejectedLogins: logins.flat(),
     withUnloggedKeys: unlogged.flat(),
+    postgresVersions,
   };
 }
 
-/**
- * Adds the versions of the files that a new PostgreSQL would open. Call it again after a pull, which may reveal further
- * servers. It only asks about places that it doesn't know yet.
- */
-export async function withPostgresVersions(
+/** Reads the versions of the files that a new PostgreSQL would open. */
+async function findPostgresVersions(
   parts: Parts,
   deployment: PreparedDeployment,
   signal: AbortSignal,
-): Promise<PreparedDeployment> {
+): Promise<HarmFacts['postgresVersions']> {
   const { queries } = parts;
-  const postgresVersions = new Map(deployment.postgresVersions);
+  const postgresVersions = new Map<string, PostgresVersions>();
   for (const { name, place } of newServersOf(queries.view(), deployment)) {
     const { source } = place;
     if (postgresVersions.has(source)) continue;
@@ -75,7 +79,7 @@ export async function withPostgresVersions(
     const nodes = nodesWithData(queries, source, tasks);
     postgresVersions.set(source, await readPostgresVersions(parts, { source }, { nodes, signal }));
   }
-  return postgresVersions.size === 0 ? deployment : { ...deployment, postgresVersions };
+  return [...postgresVersions];
 }
 
 /** Lists each directory of a place that has a PostgreSQL's files, with their major version. Silent nodes add none. */
@@ -83,7 +87,7 @@ export async function readPostgresVersions(
   parts: Parts,
   body: ValueOf<typeof readPostgresVersionsOnNode.body.shape>,
   { nodes, signal }: { readonly nodes: readonly NodeObject[]; readonly signal: AbortSignal },
-): Promise<[dir: string, version: string][]> {
+): Promise<PostgresVersions> {
   const results = await askNodes(parts, {
     nodes,
     msMax: answerMsMax,
@@ -120,8 +124,8 @@ async function measureBoth(
       msMax: answerMsMax,
       signal,
       ask: async (node, late): Promise<DataUse> => {
-        const { sizeBytes, ageMs } = await node.call(measureDataOnNode, { body: { source } }, late);
-        return { sizeBytes, writtenMs: ageMs === null ? null : clock.nowMs() - ageMs };
+        const { ageMs, ...use } = await node.call(measureDataOnNode, { body: { source } }, late);
+        return { ...use, writtenMs: ageMs === null ? null : clock.nowMs() - ageMs };
       },
     });
     const [newest] = [...answersOf(results).values()].sort(

@@ -22,7 +22,7 @@ import { isNodeDown } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 import { serviceNotFound } from '../not-found.ts';
 import { confined } from './deployment/accept.ts';
-import { missingFilesOf } from './missing-files.ts';
+import { factsFor } from './deployment/facts.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { checkProjectName } from './project-name.ts';
@@ -108,14 +108,14 @@ export const serviceActions: readonly Action[] = [
       const deployment = serviceRollback(context.queries.view(), { projectName, serviceName });
       await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
-      const missingFiles = await missingFilesOf(context, deployment, caller.signal);
+      const facts = await factsFor(context, deployment, caller.signal);
       // After another update in the meantime, the previous version is not the one that was checked.
       await confined(
         context,
         serviceRollback(context.queries.view(), { projectName, serviceName }),
         caller,
       );
-      return context.control.rollbackService({ projectName, serviceName, missingFiles });
+      return context.control.rollbackService({ projectName, serviceName, ...facts });
     }),
   ),
   managerAction(scaleProject, (context, { project: projectName, body }, caller) =>

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import type { ValueOf } from '../../base/shape.ts';
+import { firstOf } from '../../base/units.ts';
 import { rollbackCode } from '../../api/projects.ts';
 import { supports } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -9,7 +10,7 @@ import type { Context } from '../context.ts';
 import { homeOf, runJobAs } from '../projects/sources.ts';
 import { revisionFor } from './actions.ts';
 import { overrideOf, variablesOf } from './variables.ts';
-import { unrestoredFiles } from '../project-files/unrestored.ts';
+import { type RollbackReport, unrestoredFiles } from '../project-files/unrestored.ts';
 import { rollbackTarget } from '../../cluster/decide/revisions/code-rollback.ts';
 import type { RollbackJob } from '../../model/source-jobs.ts';
 
@@ -57,10 +58,18 @@ export async function* rollBackCode(
         .flatMap((found) => (found.severity === 'error' ? [] : warningOf(found)));
       reported = Math.max(reported, one.diagnostics.length);
     } else if (one.kind === 'change') {
-      if (one.event.kind === 'done') yield { kind: 'progress', id, status: 'done', ...files.ending };
+      if (one.event.kind === 'done')
+        yield { kind: 'progress', id, status: 'done', ...endingOf(files, one.event.spared) };
       if (!isRepeated(one.event)) yield one.event;
     }
   }
+}
+
+/** The words of the last line, which names the services that have not gone back. */
+function endingOf({ ending }: RollbackReport, spared: readonly string[] = []): RollbackReport['ending'] {
+  if (spared.length === 0) return ending;
+  const staying = `${firstOf(spared)} ${spared.length === 1 ? 'stays' : 'stay'} on the newer code`;
+  return { text: 'Partly restored', details: [ending.details ?? [], staying].flat().join('; ') };
 }
 
 function warningOf(found: { code: string; message: string; hint?: string | undefined }): ChangeEvent {

@@ -3,6 +3,7 @@ import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { AppError } from '../../base/app-error.ts';
 import { autoscaleOf } from '../../model/services/autoscale.ts';
 import { plainDeploymentOptions, type PreparedDeployment } from '../../model/deployment.ts';
+import type { DeploymentFacts } from '../../model/data/harm-facts.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
 import {
@@ -29,7 +30,7 @@ import { copiedFilesOf } from './revisions/kept-source.ts';
 import { filesAfterMove } from './revisions/rollback-files.ts';
 import { runningTrial } from './releases/running-trial.ts';
 
-export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'harmFacts' | 'request'> & {
+export type Rollback = Pick<PreparedDeployment, keyof DeploymentFacts | 'request'> & {
   readonly projectName: string;
   readonly number: number | null;
   /** The caller may not mount the project's files where they are, so the services get the revision's copies. */
@@ -44,7 +45,7 @@ export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'harmFacts' | '
  */
 export function decideRollback(
   view: View,
-  { projectName, number, missingFiles = [], harmFacts, request, usesCopies }: Rollback,
+  { projectName, number, usesCopies, ...rest }: Rollback,
   idGenerator: IdGenerator,
 ): StackDecision & { readonly revision: RevisionObject } {
   const restored = number === null ? restoredRevision(view, projectName) : null;
@@ -52,9 +53,7 @@ export function decideRollback(
   const revision = chosenRevision(view, projectName, number);
   const deployment = {
     ...deploymentOf(view, revision, { usesCopies }),
-    missingFiles,
-    harmFacts,
-    request,
+    ...rest,
     restores: revision.number,
   };
   return { ...decideStack(view, deployment, idGenerator), revision };

@@ -72,8 +72,7 @@ import { withoutOverrides } from './container-update.ts';
 import { keptCopies } from './docker-clients/kept-copies.ts';
 import { skippedWarnings, staysSkipped } from './releases/skipped-one-offs.ts';
 import { placedAfter } from './locations/placed-files.ts';
-import { checkRemainder, compareChange } from './harms/compare.ts';
-import { checkPostgresVersions } from './harms/other-versions.ts';
+import { blameSparing, checkRemainder, compareChange, type Comparison } from './harms/compare.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -96,6 +95,18 @@ export function decideStack(
 ): StackDecision {
   checkSource(view, given);
   const comparison = compareChange(view, given);
+  const decision = decideCompared(view, comparison, idGenerator);
+  const { restores, spared = [] } = comparison.deployment;
+  const mayBeDueToSparing = decision.isRefused && restores !== undefined && spared.length > 0;
+  if (
+    !mayBeDueToSparing ||
+    decideCompared(view, { deployment: given, diagnostics: [] }, idGenerator).isRefused
+  )
+    return decision;
+  return { ...decision, diagnostics: blameSparing(comparison, decision.diagnostics) };
+}
+
+function decideCompared(view: View, comparison: Comparison, idGenerator: IdGenerator): StackDecision {
   const { deployment, warnings } = withoutUnmetConstraints(
     view,
     withChosenPorts(
@@ -169,7 +180,6 @@ export function decideStack(
     ...refuse(project, selection.all),
     ...warnings,
     ...comparison.diagnostics,
-    ...checkPostgresVersions(view, deployment),
     ...checkNodeVersions(view, project, chosen),
     ...checkNames(view, deployment, chosen),
     ...chosen.flatMap(([name, spec]) => refuseReplicas(name, spec, replicasOf(name, spec, options))),

@@ -3,9 +3,17 @@ import { cleanPath } from '../../base/clean-path.ts';
 import { isLeftOut } from '../backups/backup-key.ts';
 import type { Mount, Project, Service } from '../project.ts';
 import type { TaskImage } from '../task-object.ts';
-import { type Database, databaseNamed, databases, isDataDir, programOf } from './databases.ts';
+import {
+  type Database,
+  anyDataDir,
+  databaseNamed,
+  databases,
+  databaseWithDir,
+  isDataDir,
+  programOf,
+} from './databases.ts';
 
-export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd' | 'volumes'> & {
+export type ImageCommand = Pick<TaskImage, 'entrypoint' | 'cmd' | 'volumes' | 'dataDir'> & {
   /** See `postgresMajorOf`. */
   readonly postgresMajor?: string | undefined;
 };
@@ -17,8 +25,12 @@ export type ServiceFacts = {
   readonly imageCommand?: ImageCommand | undefined;
 };
 
-/** `isServer` is false for a database's image with another command, as in a backup sidecar. */
-export type ServiceDatabase = Database & { readonly isServer: boolean };
+export type ServiceDatabase = Database & {
+  /** False for a database's image with another command, as in a backup sidecar. */
+  readonly isServer: boolean;
+  /** Only the name of its image suggests the database, and that name or the image's command may mean something else. */
+  readonly isGuess: boolean;
+};
 
 /** A server's program, where a command line or a script has a command. In `psql -U postgres`, it is an argument. */
 const serverCommand = new RegExp(
@@ -34,7 +46,8 @@ const roleWords = /^(?:db|database|cache|queue|store|stack|server|primary|master
 /** Finds the database of a service: by its own command, then by its image's command, and last by its image's name. */
 export function databaseOf(service: ServiceFacts): ServiceDatabase | undefined {
   const { spec, imageCommand: { entrypoint = [], cmd = [] } = {} } = service;
-  const ofImage = serverIn([...entrypoint, ...cmd]) ?? serverIn(cmd) ?? namedAfter(service);
+  const ofCommand = serverIn([...entrypoint, ...cmd]) ?? serverIn(cmd);
+  const ofImage = ofCommand ?? namedAfter(service);
   const own = ownCommandOf(spec);
   // The entrypoint of a tool may take `postgres` as an argument. That of a database runs it.
   const declared = serverIn(
@@ -42,7 +55,9 @@ export function databaseOf(service: ServiceFacts): ServiceDatabase | undefined {
   );
   const database = declared ?? ofImage;
   const isStarted = declared !== undefined || own === '' || own.startsWith('-');
-  return database && { ...database, isServer: isStarted && !onlyPrints.test(own) };
+  if (database === undefined) return undefined;
+  const isGuess = (declared ?? ofCommand) === undefined && isDoubtfulName(service);
+  return { ...database, isServer: isStarted && !onlyPrints.test(own), isGuess };
 }
 
 /**
@@ -55,6 +70,7 @@ export function serverFilesIn(
 ): string | null {
   const database = databaseOf(service);
   if (database?.isServer !== true) return null;
+  if (database.isGuess && target === anyDataDir) return null;
   const { spec, imageCommand } = service;
   const { family, dirVariable } = database;
   const dir = dirVariable && cleanPath(spec.environment?.[dirVariable.name] ?? dirVariable.byDefault);
@@ -74,10 +90,8 @@ export function serverFilesIn(
  * may start the server, or a backup.
  */
 export function databaseBelow({ spec, imageCommand }: ServiceFacts): Database | undefined {
-  // Any application may keep its files in /data.
-  const dirs = (imageCommand?.volumes ?? []).filter((one) => one !== '/data');
   return ownCommandOf(spec) === ''
-    ? databases.find((one) => dirs.some((dir) => one.dirs.test(dir)))
+    ? imageCommand?.volumes?.map(databaseWithDir).find(Boolean)
     : undefined;
 }
 
@@ -116,12 +130,24 @@ function serverIn(words: readonly string[]): Database | undefined {
  * Guesses a database from the name of a service's image. A built image is named after its application, so only the
  * last word counts there: `shop-postgres` is a database, and `shop-postgres-api` is not.
  */
-function namedAfter({ projectName, spec: { image = '', build } }: ServiceFacts): Database | undefined {
-  const named = databaseNamed(image);
-  if (named === undefined || build === undefined) return named;
+function namedAfter(service: ServiceFacts): Database | undefined {
+  const named = databaseNamed(service.spec.image ?? '');
+  if (named === undefined || service.spec.build === undefined) return named;
+  return databaseNamed(nameWordsOf(service).at(-1) ?? '');
+}
+
+/** Whether the name has other words, as `mongo-api` does, or the image starts neither the server nor a script. */
+function isDoubtfulName(service: ServiceFacts): boolean {
+  const { entrypoint = [], cmd = [] } = service.imageCommand ?? {};
+  const command = [...entrypoint, ...cmd].join(' ');
+  return nameWordsOf(service).length > 1 || (command !== '' && !/\.sh\b/.test(command));
+}
+
+/** Splits the name of an image into words, without the application's name and those of `roleWords`. */
+function nameWordsOf({ projectName, spec: { image = '' } }: ServiceFacts): string[] {
   const program = programOf(image);
-  const words = program
-    .slice(program.startsWith(`${projectName}-`) ? projectName.length : 0)
-    .split(/[-_]/);
-  return databaseNamed(words.findLast((one) => !roleWords.test(one)) ?? '');
+  return program
+    .slice(program.startsWith(`${projectName}-`) ? projectName.length + 1 : 0)
+    .split(/[-_]/)
+    .filter((one) => !roleWords.test(one));
 }

@@ -127,7 +127,7 @@ export const databases: readonly Database[] = [
     family: 'elasticsearch',
     programs: ['elasticsearch', 'opensearch'],
     images: /elasticsearch|opensearch/,
-    dirs: /^\/usr\/share\/\w+\/data$/,
+    dirs: /^\/usr\/share\/(?:elasticsearch|opensearch)\/data$/,
     signs: [/^node\.lock$/, /^_state$/],
     hasDirPerServer: true,
   },
@@ -198,6 +198,20 @@ export function databaseNamed(image: string): Database | undefined {
 export function isDataDir(database: Database | undefined, target: string): boolean {
   const dir = target.replace(/\/+$/, '');
   return database !== undefined && (database.dirs.test(dir) || bitnamiDir.test(dir));
+}
+
+/** Any application may keep its files here. */
+export const anyDataDir = '/data';
+
+/** Finds the database that a directory is typical of. */
+export function databaseWithDir(dir: string): Database | undefined {
+  return dir === anyDataDir ? undefined : databases.find((one) => one.dirs.test(dir));
+}
+
+/** Reads the data directory of a database from the variables of an image. */
+export function dataDirIn(env: readonly string[]): string | undefined {
+  const prefixes = databases.flatMap(({ dirVariable }) => (dirVariable ? `${dirVariable.name}=` : []));
+  return env.findLast((one) => prefixes.some((prefix) => one.startsWith(prefix)))?.replace(/^\w+=/, '');
 }
 
 /** The name of an image without its registry, its owner and its tag. */

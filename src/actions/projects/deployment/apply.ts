@@ -1,5 +1,5 @@
+import { isEqual } from '../../../base/record.ts';
 import type { ControlResponse } from '../../../manager/control.ts';
-import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import { share } from '../../images/shared-images.ts';
@@ -8,11 +8,11 @@ import type { ImageGate } from '../../policy/gate.ts';
 import { protectedVolumesOf } from '../anonymous-data.ts';
 import { awaitMigrations } from '../releases.ts';
 import { confined } from './accept.ts';
-import { type DeploymentPlan, locate, pinned } from './plan.ts';
-import { onlyWarns } from '../../../cluster/decide/harms/change.ts';
+import { type DeploymentPlan, pinned } from './plan.ts';
+import { isGuarded } from '../../../cluster/decide/harms/intent.ts';
 import { workingRevision } from '../../../cluster/decide/releases/begin-release.ts';
-import { withImageCommands } from '../deployed-images.ts';
-import { withPostgresVersions } from '../harm-facts.ts';
+import { imageCommandsOf } from '../deployed-images.ts';
+import { factsFor } from './facts.ts';
 
 /** A deployment whose images are there, and are allowed. */
 export type Admitted = Omit<DeploymentPlan, 'checked'> & {
@@ -48,22 +48,28 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   const { context, caller, choice, deployment: planned } = plan;
   if (context.queries.all('node').length < 2) await choice.fromNodes();
   if (planned.options.isAtomic === true) yield* awaitMigrations(context, planned, caller.signal);
-  // Containers may have written to the paths that were compared.
-  const hasComparedPaths = planned.missingFiles?.length !== 0;
-  const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
-  const withImages = await withImageCommands(context.engine, pinned({ ...plan, deployment: located }));
-  const present = await withPostgresVersions(context, withImages, caller.signal);
+  const chosen = pinned(plan);
+  // Containers may have written to the paths that were compared, and a pull may have revealed a database.
+  const isOutdated =
+    planned.missingFiles.length > 0 ||
+    !isEqual(
+      [chosen.images, await imageCommandsOf(context, chosen)],
+      [planned.images, planned.imageCommands],
+    );
+  const present = isOutdated
+    ? { ...chosen, ...(await factsFor(context, chosen, caller.signal)) }
+    : chosen;
   const gate = await currentGateOf(context, caller);
   const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
-  const hasUnlisted = (located.unlistedChanges ?? []).length > 0;
+  const hasUnlisted = present.unlistedChanges.length > 0;
   if (hasUnlisted)
     yield* (await import('../../project-files/unlisted.ts')).keepFormerFiles(
       context,
-      located,
+      present,
       caller.signal,
     );
   const isAsPlanned =
-    !hasComparedPaths && !hasUnlisted && deployment === present && hasSameChoices(present, planned);
+    !isOutdated && !hasUnlisted && deployment === present && present.nodesWithFiles === undefined;
   return { ...plan, deployment, gate, checked: isAsPlanned ? plan.checked : undefined };
 }
 
@@ -76,7 +82,7 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
   const dropped =
     renewAnonVolumes || removeOrphans
       ? await protectedVolumesOf(context, deployment.project.name, {
-          isImplicit: !onlyWarns(deployment),
+          isImplicit: isGuarded(deployment),
         })
       : [];
   lastCheck?.();
@@ -101,12 +107,4 @@ export async function apply(admitted: Admitted, lastCheck?: () => void): Promise
   const applied = await store(admitted, lastCheck);
   admitted.choice.renewTags();
   return { ...applied, keepImages: admitted.gate?.keepImages() };
-}
-
-function hasSameChoices(present: PreparedDeployment, planned: PreparedDeployment): boolean {
-  return (
-    present.nodesWithFiles === undefined &&
-    JSON.stringify([present.images, present.imageCommands]) ===
-      JSON.stringify([planned.images, planned.imageCommands])
-  );
 }

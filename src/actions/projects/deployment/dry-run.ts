@@ -21,14 +21,6 @@ import { allChecks, type Check, checksWithoutData, pinned, planDeployment } from
 
 /* These calls reject what `up` would reject. They deploy to a simulated copy of the cluster, and change nothing. */
 
-/** The warnings that a plan shows. */
-const dangerCodes = [
-  'CLUSTER_SEVERAL_WRITERS',
-  'CLUSTER_BACKUP_ABANDONED',
-  'CLUSTER_DATA_HIDDEN',
-  'CLUSTER_LOCKED_OUT',
-];
-
 /** `up --dry-run`: the events that `up` would report. */
 export async function* dryRunUp(
   context: ManagerContext,
@@ -87,14 +79,11 @@ export async function describePlan(
   const plan = await resultOf(planDeployment(request, allChecks));
   const gate = await imageGateOf(context, caller);
   const { warnings } = await control.deploy((await gate?.pinAsPlanned(pinned(plan))) ?? pinned(plan));
-  const dangers = warnings
-    .filter((one) => dangerCodes.includes(one.code))
-    .concat(plan.surveyed.warnings)
-    .map((one) => one.message);
+  const messages = [...warnings, ...plan.surveyed.warnings].map((one) => one.message);
   return {
     images: await missingImages(context.engine, deployment, plan.choice.settled()),
     ...dryRun.plan(deployment.project.name),
-    ...(dangers.length === 0 ? {} : { warnings: dangers }),
+    ...(messages.length === 0 ? {} : { warnings: messages }),
   };
 }
 

@@ -1,35 +1,26 @@
 import { createPacer } from '../../../base/pacer.ts';
 import type { CheckedDeployment } from '../../../manager/control.ts';
 import { pathsOf } from '../../../model/data/mount-kinds.ts';
-import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
+import type { InformedDeployment } from '../../../model/deployment.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
-import type { Caller } from '../../caller.ts';
-import type { ManagerContext } from '../../context.ts';
 import type { Surveyed } from '../../machine-survey/before-up.ts';
 import { takeBackLeftDir } from '../../own-dirs/left-dirs.ts';
 import { refuseUntrustedLinks } from '../../own-dirs/links.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
 import { abandonedWarnings, movedVolumeWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
-import { findContestedDatabases } from '../contested-databases.ts';
-import { sameInPlaceOf } from '../../project-files/in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
-import { missingFilesOf } from '../missing-files.ts';
 import { preflight, startedServices } from '../preflight.ts';
 import type { DeploymentRequest } from './accept.ts';
 import { hasList } from '../../../os/packed-files.ts';
-import { fillKey } from '../../../model/data/file-keys.ts';
-import type { UnlistedChange } from '../../../model/data/placed-files.ts';
-import { unlistedPaths } from '../../../cluster/lower/project-files.ts';
-import { withImageCommands } from '../deployed-images.ts';
-import { findHarmFacts, withPostgresVersions } from '../harm-facts.ts';
+import { factsFor } from './facts.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
   /** As it was accepted. The permits are checked against this form. */
   readonly accepted: DeploymentRequest['deployment'];
   /** With the images that the decision is based on. */
-  readonly deployment: PreparedDeployment;
+  readonly deployment: InformedDeployment;
   readonly choice: ImageChoice;
   readonly checked: CheckedDeployment;
   readonly surveyed: Surveyed;
@@ -62,14 +53,10 @@ export async function* planDeployment(
   checks: readonly Check[],
 ): AsyncGenerator<ChangeEvent, DeploymentPlan, undefined> {
   const { context, caller, isDryRun, imagesOn = caller.nodeId } = request;
-  const located = await locate(context, request.deployment, caller);
   const choice = new ImageChoice(context, request.deployment, { ...caller, nodeId: imagesOn, isDryRun });
   await choice.fromNodes();
-  const withImages = await withImageCommands(context.engine, { ...located, images: choice.pins() });
-  const deployment = {
-    ...(await withPostgresVersions(context, withImages, caller.signal)),
-    harmFacts: await findHarmFacts(context, withImages, caller.signal),
-  };
+  const wanted = { ...request.deployment, nodeId: nodeOfPaths(request), images: choice.pins() };
+  const deployment = { ...wanted, ...(await factsFor(context, wanted, caller.signal)) };
   const checked = await createPacer(context.clock)(() => context.control.check(deployment));
   const warnings = await choice.fromRegistries(checked);
   let plan: DeploymentPlan = {
@@ -91,41 +78,15 @@ export async function* planDeployment(
 }
 
 /** The deployment with what is known by now: the images that were fetched, and the nodes that have its files. */
-export function pinned({ deployment, choice, surveyed }: DeploymentPlan): PreparedDeployment {
+export function pinned({ deployment, choice, surveyed }: DeploymentPlan): InformedDeployment {
   const { nodesWithFiles } = surveyed;
   return { ...deployment, images: choice.pins(), ...(nodesWithFiles && { nodesWithFiles }) };
 }
 
-/** Adds the node that its paths refer to, and what that node has in them. */
-export async function locate(
-  context: ManagerContext,
-  deployment: Deployment,
-  caller: Caller,
-): Promise<PreparedDeployment> {
-  const before = deployment.redeploy && context.queries.get('project', deployment.project.name)?.nodeId;
-  const isThere = before !== undefined && context.queries.get('node', before) !== null;
-  const located = { ...deployment, nodeId: isThere ? before : caller.nodeId };
-  return {
-    ...located,
-    missingFiles: await missingFilesOf(context, located, caller.signal),
-    foundDatabases: await findContestedDatabases(context, located, caller.signal),
-    sameInPlace: await sameInPlaceOf(context, located, caller.signal),
-    unlistedChanges: await unlistedChangesOf(context, located, caller.signal),
-  };
-}
-
-/** Finds out what the deployment changes in the paths for which the running services have no list of files. */
-async function unlistedChangesOf(
-  context: ManagerContext,
-  deployment: PreparedDeployment,
-  signal: AbortSignal,
-): Promise<UnlistedChange[]> {
-  // A check before a build has no contents.
-  const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
-  const paths = unlistedPaths(context.queries.services(deployment.project.name)).filter(isListed);
-  if (paths.length === 0) return [];
-  const { findChanges } = await import('../../project-files/unlisted.ts');
-  return findChanges(context, deployment, { paths, signal });
+/** Finds the node that the paths of a deployment refer to. */
+function nodeOfPaths({ context: { queries }, caller, deployment }: DeploymentRequest): string {
+  const before = deployment.redeploy && queries.get('project', deployment.project.name)?.nodeId;
+  return before !== undefined && queries.get('node', before) !== null ? before : caller.nodeId;
 }
 
 async function checkPolicies(plan: DeploymentPlan): Promise<void> {

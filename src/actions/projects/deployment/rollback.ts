@@ -6,13 +6,13 @@ import { refuseProxyConflicts, routeEvents } from '../../ingress/in-deployments.
 import { refuseUntrustedLinks } from '../../own-dirs/links.ts';
 import { admitRollback } from '../../policy/admit.ts';
 import { follow } from '../follow-change.ts';
-import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
 import { isLimited } from '../../../model/access/user.ts';
 import { rollbackDeployment } from '../../../cluster/decide/rollback.ts';
 import { storedRevision } from '../../../cluster/decide/revisions/stored-revision.ts';
-import { findHarmFacts } from '../harm-facts.ts';
+import { noFacts } from '../../../model/data/harm-facts.ts';
+import { factsFor } from './facts.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -33,10 +33,7 @@ export async function* rollback(
   if (deployment !== null) await confined(context, deployment, caller);
   requireDeployable(context, projectName);
   await admitRollback(context, caller, deployment);
-  const missingFiles =
-    deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
-  const harmFacts =
-    deployment === null ? undefined : await findHarmFacts(context, deployment, caller.signal);
+  const facts = deployment === null ? noFacts : await factsFor(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
   if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
   if (deployment !== null) {
@@ -67,8 +64,7 @@ export async function* rollback(
   const goal = isWaiting ? 'healthy' : 'started';
   const result = await control.rollback({
     ...wanted,
-    missingFiles,
-    harmFacts,
+    ...facts,
     request: { user: caller.user?.name, goal },
   });
   const id = `Revision ${result.restored}`;

@@ -1,4 +1,4 @@
-import { onlyWarns } from '../../../cluster/decide/harms/change.ts';
+import { isGuarded } from '../../../cluster/decide/harms/intent.ts';
 import { filledTargetsOf } from '../../../cluster/decide/harms/covered-data.ts';
 import { lockData, requireDeployable } from '../../../manager/data-lock.ts';
 import { keepsData } from '../../../model/generated-keys.ts';
@@ -53,7 +53,7 @@ export async function* up(
   const { project, configFiles } = admitted.deployment;
   const mayCopyFiles =
     Object.values(project.services).some((one) => keepsData(one, configFiles)) ||
-    (!onlyWarns(admitted.deployment) &&
+    (isGuarded(admitted.deployment) &&
       filledTargetsOf(context.queries.view(), admitted.deployment).size > 0);
   if (!mayCopyFiles) return yield* deploy(admitted);
   yield* (await import('../../own-data/in-deployments.ts')).keepingData(admitted, deploy);

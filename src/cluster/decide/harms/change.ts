@@ -1,15 +1,21 @@
 import { select } from '../../../graph/selection.ts';
+import { type DataUse, type HarmFacts, noFacts } from '../../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import type { Project, Service } from '../../../model/project.ts';
 import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
 import { hasFailed } from '../revisions.ts';
+import { type Intent, intentOf } from './intent.ts';
 
 /** What runs, and what would run. */
 export type ComparedChange = {
   readonly view: View;
   readonly deployment: PreparedDeployment;
+  readonly intent: Intent;
+  readonly facts: HarmFacts;
+  /** `facts.uses` by their source. */
+  readonly uses: ReadonlyMap<string, DataUse>;
   readonly present: readonly ServiceObject[];
   /** The services that it deploys. */
   readonly next: ReadonlyMap<string, Service>;
@@ -26,16 +32,28 @@ export type ComparedChange = {
 
 /** Something that a change would take away. */
 export type Harm = {
-  readonly code: 'CLUSTER_DATA_HIDDEN' | 'CLUSTER_LOCKED_OUT' | 'CLUSTER_ROLLBACK_RISK';
+  readonly code:
+    | 'CLUSTER_DATA_HIDDEN'
+    | 'CLUSTER_DATABASE_VERSION'
+    | 'CLUSTER_LOCKED_OUT'
+    | 'CLUSTER_ROLLBACK_RISK';
   /** The part of the compose file that causes it. */
   readonly path: string;
   readonly message: string;
   /** How to go on if the change is stopped, or if the part is spared. */
   readonly hint: string;
-  /** The user may well mean it, so it only gets a warning. */
-  readonly isAllowed?: true;
-  /** Returns the deployment without the harm. Absent if only stopping avoids it. */
-  readonly spare?: ((deployment: PreparedDeployment) => PreparedDeployment) | undefined;
+  /** It only gets a warning, because the user may well mean it, or because a fact is missing. */
+  readonly isAllowed?: boolean;
+  /** Absent if only stopping avoids the harm. */
+  readonly spare?: Sparing | undefined;
+};
+
+/** How a rollback avoids a harm. */
+export type Sparing = {
+  /** What stays, in the user's words. */
+  readonly part: string;
+  /** Returns the deployment without the harm. */
+  readonly apply: (deployment: PreparedDeployment) => PreparedDeployment;
 };
 
 /**
@@ -43,9 +61,9 @@ export type Harm = {
  * meant to replace data, or because a failed deployment has to return.
  */
 export function changeOf(view: View, deployment: PreparedDeployment): ComparedChange | null {
-  const { project, options, run, restoredFrom, isReturn, restores, redeploy } = deployment;
-  if (run !== undefined || restoredFrom !== undefined || isReturn === true || options.noRecreate)
-    return null;
+  const { project, options, harmFacts = noFacts.harmFacts } = deployment;
+  const intent = intentOf(deployment);
+  if (intent === 'run' || intent === 'restore' || intent === 'return' || options.noRecreate) return null;
   const present = servicesOfProject(view, project.name).filter(
     (one) => one.run === undefined && one.desired !== 'removed',
   );
@@ -54,21 +72,21 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
     select(project, { services: options.services, withDependencies: !options.noDeps }).all,
   );
   const history = revisionsOfProject(view, project.name).filter((one) => !hasFailed(one));
-  const spared = redeploy === undefined ? [] : stillSpared(view, { project, present, history });
+  const isRollback = intent === 'code rollback' || intent === 'whole rollback';
+  const loadsRevision = intent === 'settings' || intent === 'code rollback';
+  const spared = loadsRevision ? stillSpared(view, { project, present, history }) : [];
   return {
     view,
     deployment,
+    intent,
+    facts: harmFacts,
+    uses: new Map(harmFacts.uses),
     present,
     next: new Map(Object.entries(project.services).filter(([name]) => selected.has(name))),
     history,
     spared,
-    isRollbackOf: (path) => restores !== undefined || spared.includes(path),
+    isRollbackOf: (path) => isRollback || spared.includes(path),
   };
-}
-
-/** Whether it comes from one of Docker's commands or from `compose rollback`, which keep their meaning. */
-export function onlyWarns({ commit, redeploy, source }: PreparedDeployment): boolean {
-  return [commit, redeploy, source].every((one) => one === undefined);
 }
 
 /** Lists the spared parts of the running revision, without the services that the new settings give another place. */

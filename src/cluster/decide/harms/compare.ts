@@ -6,14 +6,17 @@ import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { placesWrittenInFile } from '../locations/written-places.ts';
 import { problem } from '../stack-objects.ts';
-import { changeOf, type Harm, onlyWarns } from './change.ts';
+import { changeOf, type Harm } from './change.ts';
 import { droppedMounts } from './dropped-mounts.ts';
 import { hiddenData } from './hidden-data.ts';
 import { ignoredDumps } from './ignored-dumps.ts';
+import { isGuarded } from './intent.ts';
 import { lockouts } from './lockouts.ts';
 import { lostProtection } from './lost-protection.ts';
 import { formerSettings } from './former-settings.ts';
 import { movedDirectories } from './moved-directories.ts';
+import { otherVersions } from './other-versions.ts';
+import { isMountOf } from './sparing.ts';
 
 export type Comparison = {
   /** The deployment, with the parts that a rollback spares left as they are. */
@@ -25,27 +28,48 @@ export type Comparison = {
 /** Compares what runs with what would run, and decides what each harm means for this way of deploying. */
 export function compareChange(view: View, deployment: PreparedDeployment): Comparison {
   const change = changeOf(view, deployment);
-  const ofSettings = formerSettings(view, deployment);
-  if (change === null) return { deployment, diagnostics: ofSettings };
-  const ofData = [hiddenData, movedDirectories, droppedMounts, ignoredDumps, lostProtection].flatMap(
-    (find) => find(change),
-  );
-  if (onlyWarns(deployment))
+  const ofData = [
+    ...[hiddenData, movedDirectories, droppedMounts, ignoredDumps, lostProtection].flatMap((find) =>
+      change === null ? [] : find(change),
+    ),
+    ...otherVersions(view, deployment, change),
+  ];
+  const ofLogins = (spared: readonly string[]): Harm[] =>
+    change === null ? [] : lockouts(change, spared);
+  if (!isGuarded(deployment))
     return {
       deployment,
-      diagnostics: [...ofData, ...lockouts(change, [])].map(asWarning).concat(ofSettings),
+      diagnostics: [...ofData, ...ofLogins([])].map(asWarning).concat(formerSettings(view, deployment)),
     };
-  const spared = [...new Set(ofData.flatMap(({ spare, path }) => (spare === undefined ? [] : path)))];
+  const sparing = ofData.reduce((one, { spare }) => spare?.apply(one) ?? one, deployment);
+  // A service also stays if a spared one needs it.
+  const staying = Object.keys(sparing.versions ?? {}).map((name) => `services.${name}`);
+  const harms = ofData.filter(({ spare, path }) => spare !== undefined || !staying.includes(path));
+  const spared = [...new Set([...harms.flatMap(({ spare, path }) => (spare ? path : [])), ...staying])];
+  const declinedPlaces = Object.keys(deployment.project.services)
+    .filter((name) => spared.some((path) => path === `services.${name}` || isMountOf(name, path)))
+    .flatMap((name) => placesWrittenInFile(view, deployment.project, name).map((one) => one.source));
   return {
-    deployment: ofData.reduce<PreparedDeployment>((one, { spare }) => spare?.(one) ?? one, {
-      ...deployment,
-      spared,
-      declinedPlaces: [...change.next.keys()]
-        .filter((name) => spared.includes(`services.${name}`))
-        .flatMap((name) => placesWrittenInFile(view, deployment.project, name).map((one) => one.source)),
-    }),
-    diagnostics: [...ofData, ...lockouts(change, spared)].map(asVerdict),
+    deployment: { ...sparing, spared, declinedPlaces },
+    diagnostics: [...harms, ...ofLogins(spared)].map(asVerdict),
   };
+}
+
+/** Explains the errors of a rollback that would work without the parts that it has spared. */
+export function blameSparing(
+  { deployment, diagnostics }: Comparison,
+  errors: readonly Diagnostic[],
+): Diagnostic[] {
+  const reasons = diagnostics.filter(({ path = '' }) => deployment.spared?.includes(path));
+  return errors.map((one) =>
+    one.severity === 'error'
+      ? {
+          ...one,
+          message: `the rollback can't work: ${reasons.map(({ message }) => message).join('; ')}. Then ${one.message}`,
+          hint: wholeRollbackHint(deployment),
+        }
+      : one,
+  );
 }
 
 /** Returns the errors of a rollback that has spared all that it would have changed. */
@@ -71,11 +95,23 @@ export function checkRemainder(
     ...one,
     severity: 'error',
     message: `nothing is left to roll back: ${one.message}`,
+    hint: wholeRollbackHint(deployment),
   }));
 }
 
-function asWarning({ code, path, message }: Harm): Diagnostic {
-  return problem({ severity: 'warning', code, path, message });
+function wholeRollbackHint({ project, restores }: PreparedDeployment): string {
+  return `to go back anyway, with nothing left as it is: flotilla compose -p ${project.name} rollback ${restores}`;
+}
+
+function asWarning({ code, path, message, hint }: Harm): Diagnostic {
+  // The other hints are about a refusal, or about a spared part.
+  return problem({
+    severity: 'warning',
+    code,
+    path,
+    message,
+    ...(code === 'CLUSTER_DATABASE_VERSION' && { hint }),
+  });
 }
 
 function asVerdict({ spare, isAllowed, ...harm }: Harm): Diagnostic {
@@ -84,6 +120,6 @@ function asVerdict({ spare, isAllowed, ...harm }: Harm): Diagnostic {
   return problem({
     ...harm,
     severity: 'warning',
-    message: `${harm.path} stays as it is, because ${harm.message}`,
+    message: `${spare.part} stays as it is, because ${harm.message}`,
   });
 }

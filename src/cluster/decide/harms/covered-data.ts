@@ -14,7 +14,8 @@ import { anonymousTargets, isNewLocalVolume } from '../locations/mounts.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { placesWritten, placeText } from '../locations/written-places.ts';
 import { versionsOf } from '../revisions.ts';
-import { changeOf, type ComparedChange, type Harm, onlyWarns } from './change.ts';
+import { changeOf, type ComparedChange, type Harm } from './change.ts';
+import { isGuarded } from './intent.ts';
 
 /** An added mount at a directory whose files are in another place so far. */
 type Cover = {
@@ -32,7 +33,7 @@ export function filledTargets(change: ComparedChange, service: ServiceObject): s
   const { view, deployment, next } = change;
   const spec = next.get(service.name);
   if (spec === undefined || spec.image !== service.spec.image) return [];
-  if ((spec[keepDataKey] ?? !onlyWarns(deployment)) !== true) return [];
+  if ((spec[keepDataKey] ?? isGuarded(deployment)) !== true) return [];
   const isRebuilt =
     spec.build !== undefined && deployment.images?.[service.name]?.id !== service.image?.id;
   if (isRebuilt && databaseOf(factsOf(view, service))?.isServer === true) return [];

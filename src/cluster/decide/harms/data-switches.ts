@@ -1,12 +1,12 @@
-import { withParents } from '../../../base/absolute-path.ts';
+import { isWithin, withParents } from '../../../base/absolute-path.ts';
 import { derived } from '../../../base/derived.ts';
 import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
 import { isDataDir } from '../../../model/data/databases.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import { fillKey, hasFilesOf } from '../../../model/data/file-keys.ts';
-import { get, revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { allOf, get, revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isOverlapping } from '../locations/mounts.ts';
-import { factsOf } from '../locations/service-facts.ts';
+import { factsOf, nextCommandOf } from '../locations/service-facts.ts';
 import {
   placesGivenUp,
   placesWritten,
@@ -17,6 +17,7 @@ import {
 import { versionsOf } from '../revisions.ts';
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange } from './change.ts';
+import { mountPathOf } from './sparing.ts';
 
 /** A service would give up the place that it writes to, for a former one or for none. */
 export type DataSwitch = {
@@ -26,6 +27,10 @@ export type DataSwitch = {
   readonly sinceMs: number;
   /** A restore has brought the data in `from`, so the times of its files say nothing. */
   readonly isRestored: boolean;
+  /** A restore has left `to`, and no code has been deployed since. So nobody has asked for this switch. */
+  readonly undoesRestore: boolean;
+  /** The running revision has kept the mount of `from` instead of taking `to`. */
+  readonly isDeclined: boolean;
   /** The former place, and the service that would get it. null: the service is removed. */
   readonly to: (WrittenPlace & { readonly serviceName: string }) | null;
   /** The revision to restore in order to switch anyway. */
@@ -41,7 +46,7 @@ export function dataSwitchesOf(change: ComparedChange): DataSwitch[] {
   );
 }
 
-/** Lists the places that a service would stop writing to. */
+/** Lists the places that a service would stop writing to. A tmpfs has no lasting data, so it doesn't count. */
 export function placesLeftBy(
   { view, deployment, next }: ComparedChange,
   service: ServiceObject,
@@ -51,7 +56,9 @@ export function placesLeftBy(
   if (!next.has(name) && (Object.hasOwn(project.services, name) || disabledServices.includes(name)))
     return [];
   const kept = placesWrittenInFile(view, project, name);
-  return placesWritten(view, service).filter((place) => !touches(kept, place));
+  const isInMemory = ({ source }: WrittenPlace): boolean =>
+    allOf(view, 'volume').some((one) => one.options['type'] === 'tmpfs' && isWithin(one.name, source));
+  return placesWritten(view, service).filter((place) => !touches(kept, place) && !isInMemory(place));
 }
 
 /** When the project has last put its own files into a place, which makes it code. null: the place only has data. */
@@ -74,7 +81,7 @@ export function switchOf(
   service: ServiceObject,
   from: WrittenPlace,
 ): DataSwitch | null {
-  const { view, deployment, history, isRollbackOf } = change;
+  const { view, deployment, history, spared, isRollbackOf } = change;
   const to = successorOf(change, service, from);
   if (to === null && !isRollbackOf(`services.${service.name}`)) return null;
   const having = (place: WrittenPlace) => (revision: RevisionObject) =>
@@ -85,7 +92,11 @@ export function switchOf(
   const isRemoved = !change.next.has(service.name) && isAbandoned(change, from);
   if (!hasWorked || (to === null && !isRemoved)) return null;
   const left = to === null ? undefined : history.find(having(to));
-  if (left === undefined && !isRollbackOf(`services.${service.name}`)) return null;
+  const isDeclined =
+    spared.includes(mountPathOf(service, from.target)) &&
+    history[0]?.deployment?.declinedPlaces?.includes(to?.source ?? '') === true;
+  if (left === undefined && !isDeclined && !isRollbackOf(`services.${service.name}`)) return null;
+  const since = history.filter((one) => one.number > (left?.number ?? Infinity));
   const formerNumber =
     deployment.restores ?? (left ?? history.find((one) => !having(from)(one)))?.number ?? 0;
   const withData = revisionsOfProject(view, service.projectName).filter(having(from));
@@ -96,6 +107,10 @@ export function switchOf(
     isRestored: withData.some(
       (one) => one.number > (left?.number ?? 0) && one.deployment?.restoredFrom !== undefined,
     ),
+    undoesRestore:
+      since.at(-1)?.deployment?.restoredFrom !== undefined &&
+      since.every((one) => one.deployment?.run === undefined),
+    isDeclined,
     to,
     formerNumber,
   };
@@ -115,7 +130,7 @@ export function successorOf(
   const isHeir = (name: string): boolean => {
     const spec = next.get(name);
     if (next.has(service.name) || spec === undefined) return name === service.name;
-    const imageCommand = deployment.imageCommands?.[deployment.images?.[name]?.id ?? ''];
+    const imageCommand = nextCommandOf(deployment, name);
     const family = databaseOf({ projectName: service.projectName, spec, imageCommand })?.family;
     return (
       family !== undefined && family === database?.family && present.every((one) => one.name !== name)

@@ -1,6 +1,4 @@
 import { isWithin } from '../../../base/absolute-path.ts';
-import { cleanPath } from '../../../base/clean-path.ts';
-import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Mount } from '../../../model/project.ts';
 import { anonymousTargets, isProjectPath } from '../locations/mounts.ts';
@@ -16,6 +14,8 @@ import {
   successorOf,
 } from './data-switches.ts';
 import { dataDirOf } from './moved-directories.ts';
+import { contentOf } from './place-content.ts';
+import { mountAt, mountPathOf, sparingMount } from './sparing.ts';
 
 /** A service stays, but would lose a mount that nobody else writes to. */
 export type DroppedMount = {
@@ -41,9 +41,9 @@ function asDropped(
   from: WrittenPlace,
 ): DroppedMount | null {
   const { view, next } = change;
-  const isThere = ({ target = '' }: Mount): boolean => cleanPath(target) === from.target;
-  const mount = service.spec.volumes?.find(isThere);
-  const nextMount = next.get(service.name)?.volumes?.find((one) => isThere(one) && one.source);
+  const mount = mountAt(service.spec, from.target);
+  const replacing = mountAt(next.get(service.name), from.target);
+  const nextMount = replacing?.source ? replacing : undefined;
   if (mount === undefined || nextMount?.type === mount.type || !isAbandoned(change, from)) return null;
   const to = successorOf(change, service, from);
   if (to !== null) {
@@ -62,7 +62,7 @@ function asDropped(
 export function droppedMounts(change: ComparedChange): Harm[] {
   return droppedMountsOf(change).flatMap((dropped): Harm | [] => {
     const { service, from } = dropped;
-    const path = `services.${service.name}.volumes[${from.target}]`;
+    const path = mountPathOf(service, from.target);
     if (!change.spared.includes(path) && !hasData(change, dropped)) return [];
     const message =
       `without its present mount at ${from.target}, ` +
@@ -73,23 +73,24 @@ export function droppedMounts(change: ComparedChange): Harm[] {
     if (
       !change.isRollbackOf(path) ||
       dropped.isReplaced ||
+      (!change.spared.includes(path) && contentOf(change, service, from) === 'disposable') ||
       codePlacedMsOf(change.view, service, from) !== null
     )
       return { ...harm, hint: `to use that data again: ${wayBack}`, isAllowed: true };
     return {
       ...harm,
       hint: 'to remove the mount, deploy a compose file without it',
-      spare: (deployment) => withMount(change, deployment, dropped),
+      spare: sparingMount(change, dropped),
     };
   });
 }
 
 /** Whether the place has more than the code has put there: later files, or those of a backup or an anonymous volume. */
 function hasData(
-  { view, deployment, next, history }: ComparedChange,
+  { view, uses, next, history }: ComparedChange,
   { service, from }: DroppedMount,
 ): boolean {
-  const writtenMs = deployment.harmFacts?.uses.get(from.source)?.writtenMs;
+  const writtenMs = uses.get(from.source)?.writtenMs;
   const first = history.findLast((revision) => isWrittenIn(view, revision, { service, place: from }));
   if (writtenMs == null || first === undefined) return false;
   const placedMs = codePlacedMsOf(view, service, from);
@@ -98,27 +99,4 @@ function hasData(
   if (first.deployment?.restoredFrom !== undefined) return true;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);
   return writtenMs > first.createdMs || anonymous.some((one) => isWithin(one, from.target));
-}
-
-function withMount(
-  { history }: ComparedChange,
-  deployment: PreparedDeployment,
-  { service: { name }, from, mount }: DroppedMount,
-): PreparedDeployment {
-  const { project, versions } = deployment;
-  const spec = project.services[name];
-  // The whole service may have been spared already.
-  if (spec === undefined || versions?.[name] !== undefined) return deployment;
-  const { [name]: _outdated, ...serviceHashes } = deployment.serviceHashes;
-  const others = (spec.volumes ?? []).filter(({ target = '' }) => cleanPath(target) !== from.target);
-  const declared = Object.entries(history[0]?.volumes ?? {}).filter(([key]) => key === mount.source);
-  return {
-    ...deployment,
-    serviceHashes,
-    project: {
-      ...project,
-      services: { ...project.services, [name]: { ...spec, volumes: [...others, mount] } },
-      volumes: { ...project.volumes, ...Object.fromEntries(declared) },
-    },
-  };
 }

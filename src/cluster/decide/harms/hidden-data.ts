@@ -1,98 +1,90 @@
 import { humanDuration, humanSize } from '../../../base/units.ts';
-import type { DataUse } from '../../../model/data/harm-facts.ts';
-import type { PreparedDeployment } from '../../../model/deployment.ts';
-import type { ServiceObject } from '../../../model/objects.ts';
-import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { placeText, type WrittenPlace } from '../locations/written-places.ts';
-import { versionsOf } from '../revisions.ts';
-import { presentVersion } from '../versions.ts';
 import type { ComparedChange, Harm } from './change.ts';
 import { type DataSwitch, dataSwitchesOf } from './data-switches.ts';
+import { isPreparedByStep } from './own-steps.ts';
+import { contentOf } from './place-content.ts';
+import { mountAt, mountPathOf, sparingMount, sparingService } from './sparing.ts';
+
+type Verdict = 'keep service' | 'keep mount' | 'warn' | 'refuse';
 
 /** Finds the services that would leave newer data behind. */
 export function hiddenData(change: ComparedChange): Harm[] {
-  const { view, deployment, isRollbackOf, spared } = change;
-  const { uses = new Map<string, DataUse>(), askedMs = 0 } = deployment.harmFacts ?? {};
-  if (uses.size + spared.length === 0) return [];
-  const described = (place: WrittenPlace): string =>
-    placeText(place) + useText(uses.get(place.source), askedMs);
-  const isHarmful = (one: DataSwitch): boolean => {
-    const path = `services.${one.service.name}`;
-    const isClear = isRollbackOf(path) || uses.has(one.to?.source ?? '');
-    return spared.includes(path) || (isClear && hasNewerData(one, uses));
-  };
+  if (change.uses.size + change.spared.length === 0) return [];
   return dataSwitchesOf(change)
-    .filter(isHarmful)
-    .map(({ service, from, to, formerNumber }) => {
-      const { name, projectName } = service;
-      const path = `services.${name}`;
-      const anyway = `flotilla compose -p ${projectName} rollback ${formerNumber}`;
-      // The other services would follow a renamed database to its old files.
-      const canStay = isRollbackOf(path) && (to === null || to.serviceName === name);
-      return {
-        code: 'CLUSTER_DATA_HIDDEN',
-        path,
-        message:
-          to === null
-            ? `removing service ${name} hides the data in ${described(from)}`
-            : `returning service ${name} to ${described(to)} hides the data in ${described(from)}`,
-        hint: isRollbackOf(path)
-          ? `to go back anyway, without that data: ${anyway}`
-          : `keep ${placeText(from)} in the compose file or the override file. ` +
-            `To go back anyway, without that data, run this before you deploy: ${anyway}`,
-        spare: canStay ? (one) => withPresentService(view, one, service) : undefined,
-      };
-    });
+    .filter((one) => hidesNewerData(change, one))
+    .flatMap((one) => harmOf(change, one) ?? []);
 }
 
-function hasNewerData(
-  { from, to, sinceMs, isRestored }: DataSwitch,
-  uses: ReadonlyMap<string, DataUse>,
-): boolean {
+function hidesNewerData({ uses, spared, isRollbackOf }: ComparedChange, one: DataSwitch): boolean {
+  const { service, from, to, sinceMs, isRestored, isDeclined } = one;
+  const path = `services.${service.name}`;
+  if (isDeclined || spared.includes(path)) return true;
+  if (!isRollbackOf(path) && !uses.has(to?.source ?? '')) return false;
   const writtenMs = uses.get(from.source)?.writtenMs ?? null;
   // Whoever has written to the former place last has prepared it for this return.
   const formerMs = uses.get(to?.source ?? '')?.writtenMs ?? 0;
   return writtenMs !== null && (isRestored || writtenMs > Math.max(sinceMs, formerMs));
 }
 
-function useText(use: DataUse | undefined, nowMs: number): string {
-  if (use === undefined) return '';
-  if (use.writtenMs === null) return ' (empty)';
-  const age = humanDuration((nowMs - use.writtenMs) / 1000).toLowerCase();
-  return ` (${humanSize(use.sizeBytes)}, last written ${age} ago)`;
+function verdictOf(change: ComparedChange, one: DataSwitch): Verdict {
+  const { view, deployment, intent, spared } = change;
+  const { service, from, to, isDeclined, undoesRestore } = one;
+  // Version 0.7.0 has also spared services that are no databases.
+  if (intent === 'settings' && spared.includes(`services.${service.name}`)) return 'keep service';
+  const content = contentOf(change, service, from);
+  if (to === null) return content === 'database' || content === 'cache' ? 'keep service' : 'warn';
+  if (content === 'cache' || content === 'disposable') return 'warn';
+  if (content === 'files') {
+    if (intent === 'code rollback' || isDeclined) return 'keep mount';
+    return undoesRestore ? 'refuse' : 'warn';
+  }
+  if (isPreparedByStep(view, deployment, { name: to.serviceName, places: [from, to] })) return 'warn';
+  // The other services would follow a renamed database to its old files.
+  return intent === 'code rollback' && to.serviceName === service.name ? 'keep service' : 'refuse';
 }
 
-/** Gives a service its present version, with the volumes and networks that this needs. */
-export function withPresentService(
-  view: View,
-  deployment: PreparedDeployment,
-  service: ServiceObject,
-): PreparedDeployment {
-  const { project, options, versions, serviceHashes } = deployment;
-  const { name, spec, specHash, refs, replicas, composeHash = '' } = service;
-  const revision = revisionsOfProject(view, project.name).find(
-    (one) => versionsOf(view, one)[name]?.specHash === specHash,
-  );
-  const volumes = Object.entries(revision?.volumes ?? {}).filter(([key]) =>
-    Object.hasOwn(refs.volumes, key),
-  );
-  const spared: PreparedDeployment = {
-    ...deployment,
-    project: {
-      ...project,
-      services: { ...project.services, [name]: spec },
-      networks: { ...revision?.networks, ...project.networks },
-      volumes: { ...project.volumes, ...Object.fromEntries(volumes) },
-    },
-    versions: { ...versions, [name]: presentVersion(service) },
-    serviceHashes: { ...serviceHashes, [name]: composeHash },
-    options: { ...options, scale: { ...options.scale, [name]: replicas } },
-  };
-  // It can't run without the services that it depends on.
-  return servicesOfProject(view, project.name)
-    .filter(
-      (one) =>
-        Object.hasOwn(spec.depends_on ?? {}, one.name) && !Object.hasOwn(project.services, one.name),
-    )
-    .reduce((all, one) => withPresentService(view, all, one), spared);
+/** null: there is nothing to say, because another service or another check has that place. */
+function harmOf(change: ComparedChange, one: DataSwitch): Harm | null {
+  const { service, from, to, formerNumber } = one;
+  const { name, projectName } = service;
+  const anyway = `flotilla compose -p ${projectName} rollback ${formerNumber}`;
+  const hidden = `hides the data in ${described(change, from)}`;
+  const harm = {
+    code: 'CLUSTER_DATA_HIDDEN',
+    path: `services.${name}`,
+    message:
+      to === null
+        ? `removing service ${name} ${hidden}`
+        : `returning service ${name} to ${described(change, to)} ${hidden}`,
+    hint: `to go back anyway, without that data: ${anyway}`,
+  } as const;
+  const verdict = verdictOf(change, one);
+  if (verdict === 'keep service') return { ...harm, spare: sparingService(change.view, service) };
+  if (verdict === 'keep mount') {
+    // A mount from `volumes_from` is kept by the service that lends it.
+    const mount = mountAt(service.spec, from.target);
+    if (mount === undefined) return null;
+    const spare = sparingMount(change, { service, mount, formerTarget: to?.target ?? from.target });
+    return { ...harm, path: mountPathOf(service, from.target), spare };
+  }
+  if (verdict === 'warn') {
+    // changed-paths.ts warns of a switch between two paths.
+    if (from.isLocalPath && to?.isLocalPath === true) return null;
+    return { ...harm, hint: 'that data is not deleted: mount it again to use it', isAllowed: true };
+  }
+  if (change.intent === 'code rollback') return harm;
+  const hint =
+    `keep ${placeText(from)} in the compose file or the override file. ` +
+    `To go back anyway, without that data, run this before you deploy: ${anyway}`;
+  return { ...harm, hint };
+}
+
+/** Names a place, with its size and its last write if they are known. */
+function described({ uses, facts }: ComparedChange, place: WrittenPlace): string {
+  const use = uses.get(place.source);
+  if (use === undefined) return placeText(place);
+  if (use.writtenMs === null) return `${placeText(place)} (empty)`;
+  const age = humanDuration((facts.askedMs - use.writtenMs) / 1000).toLowerCase();
+  return `${placeText(place)} (${humanSize(use.sizeBytes)}, last written ${age} ago)`;
 }

@@ -5,7 +5,7 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import { tasksOfService } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { coveredData } from './covered-data.ts';
-import { withPresentService } from './hidden-data.ts';
+import { sparingService } from './sparing.ts';
 import { placesLeftBy } from './data-switches.ts';
 import { isReady } from '../updates/readiness.ts';
 import type { ComparedChange, Harm } from './change.ts';
@@ -33,8 +33,8 @@ function servicesGettingLog(change: ComparedChange): ServiceObject[] {
 
 /** Finds the Redis servers that would only read a log, and have keys but no log yet. A rollback spares them. */
 export function ignoredDumps(change: ComparedChange): Harm[] {
-  const { view, deployment, spared, isRollbackOf } = change;
-  const names = deployment.harmFacts?.withUnloggedKeys ?? [];
+  const { view, facts, spared, isRollbackOf } = change;
+  const names = facts.withUnloggedKeys;
   return servicesGettingLog(change)
     .filter(({ name }) => names.includes(name) || spared.includes(`services.${name}`))
     .map((service) => {
@@ -47,7 +47,7 @@ export function ignoredDumps(change: ComparedChange): Harm[] {
         hint:
           'first let the running server write its log, and give redis-cli the password if it needs one: ' +
           `flotilla exec -p ${projectName} ${name} redis-cli config set appendonly yes`,
-        spare: isRollbackOf(path) ? (one) => withPresentService(view, one, service) : undefined,
+        spare: isRollbackOf(path) ? sparingService(view, service) : undefined,
       };
     });
 }

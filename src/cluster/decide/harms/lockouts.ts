@@ -4,7 +4,7 @@ import { commandToStoreAgain } from './logins.ts';
 
 /** Finds the new logins that a database has rejected. `spared`: the parts that stay as they are. */
 export function lockouts(change: ComparedChange, spared: readonly string[]): Harm[] {
-  const rejected = change.deployment.harmFacts?.rejectedLogins ?? [];
+  const rejected = change.facts.rejectedLogins;
   return loginChangesOf(change).flatMap((one): Harm | Harm[] => {
     const { key, service, after, clients, keepsFiles } = one;
     const path = `services.${service.name}`;
@@ -14,9 +14,16 @@ export function lockouts(change: ComparedChange, spared: readonly string[]): Har
       after.database === ''
         ? `the new password of the user ${after.user}`
         : `the login of ${after.user} to ${after.database}`;
+    const harm = { code: 'CLUSTER_LOCKED_OUT', path } as const;
+    if (one.hasSetup)
+      return {
+        ...harm,
+        message: `the database ${service.name} doesn't accept ${login} yet`,
+        hint: 'a step of this deployment has to make that change in the database',
+        isAllowed: true,
+      };
     return {
-      code: 'CLUSTER_LOCKED_OUT',
-      path,
+      ...harm,
       message:
         `the database ${service.name} rejects ${login}, which locks ` +
         `${clients.join(' and ')} out: it only reads its variables when it is created`,

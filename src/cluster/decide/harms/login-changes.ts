@@ -13,6 +13,7 @@ import { volumeKeysOf } from '../stack-refs.ts';
 import type { ComparedChange } from './change.ts';
 import { decoded, type Login, loginOf, type Settings, storedSettings } from './logins.ts';
 import { keepsAnonymousFiles } from './moved-directories.ts';
+import { stepsBefore } from './own-steps.ts';
 
 type NewLogin = { readonly before: Login; readonly after: Login; readonly clients: readonly string[] };
 
@@ -24,10 +25,17 @@ export type LoginChange = NewLogin & {
   readonly family: string;
   /** A server would run on the present files, under this service's name or another. */
   readonly keepsFiles: boolean;
+  /** A step of the change may create this login before the clients start. */
+  readonly hasSetup: boolean;
 };
 
-/** The texts of a service that may have a login: those that it has, and those that it would gain. */
-type Client = { readonly name: string; readonly known: string[]; readonly gained: string[] };
+/** The texts of a service that may have a login: those that it has, those that it would have, and the new ones. */
+type Client = {
+  readonly name: string;
+  readonly known: string[];
+  readonly texts: string[];
+  readonly gained: string[];
+};
 
 export function loginChangesOf(change: ComparedChange): LoginChange[] {
   const { view, present, next } = change;
@@ -45,15 +53,55 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const ofUrls = clients
       .flatMap((one) => byUrls(one, [service.name, nextName]))
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
-    return [...ofServer, ...ofUrls].map((one, index) => ({
+    const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
+    return [...ofServer, ...merged(ofUrls)].map((one, index) => ({
       ...one,
       key: `${service.name}/${one.before.user}/${index}`,
       service,
       task,
       family: database.family,
       keepsFiles: nextServer !== undefined || keepsAnonymousFiles(change, service),
+      hasSetup: hasSetup(change, one, { name: nextName, passwords }),
     }));
   });
+}
+
+/**
+ * Whether a step runs before the clients, and may change the database. A migration that only has the new login can
+ * create a database, but no user and no password. `passwords`: those that the server has now.
+ */
+function hasSetup(
+  change: ComparedChange,
+  { before, after, clients }: NewLogin,
+  server: { readonly name: string; readonly passwords: readonly string[] },
+): boolean {
+  const { deployment, intent, next } = change;
+  if ((next.get(server.name)?.post_start ?? []).length > 0) return true;
+  const steps = new Set([server.name, ...clients].flatMap((name) => stepsBefore(deployment, name)));
+  const isSameAccount = before.user === after.user && before.password === after.password;
+  const passwords = [before.password, ...server.passwords].filter(
+    (one) => one !== '' && one !== after.password,
+  );
+  return clientsOf(change).some(({ name, texts, gained }) => {
+    if (!steps.has(name)) return false;
+    // A change of settings only repeats the steps that it changes.
+    if (gained.length === 0)
+      return intent !== 'settings' && Object.hasOwn(next.get(name)?.depends_on ?? {}, server.name);
+    const isRejected = gained.some((text) =>
+      isEqual(loginInUrl(text, [server.name]), { ...after, database: '' }),
+    );
+    return (
+      isSameAccount ||
+      !isRejected ||
+      texts.some((text) => passwords.some((one) => hasPassword(text, one)))
+    );
+  });
+}
+
+/** A short password may be part of any text, so it must be a whole value, a word or the password of a URL. */
+function hasPassword(text: string, password: string): boolean {
+  const inUrl = `:${encodeURIComponent(password.toWellFormed())}@`;
+  return text.trim() === password || text.includes(inUrl) || text.split(/[\s='"]/).includes(password);
 }
 
 /** Finds the accounts for which the server's variables change, if a client gets a new value, too. */
@@ -99,6 +147,15 @@ function byUrls({ name, known, gained }: Client, hosts: readonly string[]): NewL
   });
 }
 
+/** Joins the clients that get the same login. */
+function merged(logins: readonly NewLogin[]): NewLogin[] {
+  return [...Map.groupBy(logins, (one) => JSON.stringify(one.after)).values()].flatMap((same) =>
+    same
+      .slice(0, 1)
+      .map((one) => ({ ...one, clients: [...new Set(same.flatMap(({ clients }) => clients))] })),
+  );
+}
+
 function loginInUrl(text: string, hosts: readonly string[]): Login | null {
   // A shell replaces a variable only inside the container.
   const url = text.includes('$') ? null : URL.parse(text);
@@ -116,8 +173,8 @@ function clientsOf(change: ComparedChange): Client[] {
   return [...change.next].map(([name, spec]) => {
     const running = change.present.find((one) => one.name === name);
     const known = running === undefined ? [] : textsOf(storedSettings(change.view, running));
-    const gained = textsOf(nextSettings(change, name, spec)).filter((text) => !known.includes(text));
-    return { name, known, gained };
+    const texts = textsOf(nextSettings(change, name, spec));
+    return { name, known, texts, gained: texts.filter((text) => !known.includes(text)) };
   });
 }
 

@@ -24,7 +24,10 @@ export function lostProtection(change: ComparedChange): Harm[] {
       path,
       message: `the former code lacks ${key} for ${name}, which protects its data`,
       hint: `to remove it, deploy a compose file without ${key}`,
-      spare: (deployment) => withProtection(deployment, protection),
+      spare: {
+        part: `${key} of ${name}`,
+        apply: (deployment) => withProtection(deployment, protection),
+      },
     };
   });
 }

@@ -1,16 +1,19 @@
 import { cleanPath } from '../../../base/clean-path.ts';
-import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { parseImageName } from '../../../base/image-reference.ts';
 import { isEqual } from '../../../base/record.ts';
 import { select } from '../../../graph/selection.ts';
 import { addedDatabaseOf } from '../../../model/data/added-database.ts';
 import { serverFilesIn } from '../../../model/data/database-server.ts';
+import type { PostgresVersions } from '../../../model/data/harm-facts.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { Service } from '../../../model/project.ts';
 import { allOf, servicesOfProject, type View } from '../../state/view.ts';
+import { imageOf, nextCommandOf } from '../locations/service-facts.ts';
 import { placesWrittenInFile, placeText, type WrittenPlace } from '../locations/written-places.ts';
-import { problem } from '../stack-objects.ts';
-import { onlyWarns } from './change.ts';
+import type { ComparedChange, Harm } from './change.ts';
+import { intentOf } from './intent.ts';
+import { isPreparedByStep } from './own-steps.ts';
+import { sparingService } from './sparing.ts';
 
 /** A PostgreSQL that would open the files of a place for the first time. */
 export type NewServer = {
@@ -20,39 +23,51 @@ export type NewServer = {
   readonly place: WrittenPlace;
 };
 
-/** Refuses to start PostgreSQL on the files of another major version. Docker's commands get a warning. */
-export function checkPostgresVersions(view: View, deployment: PreparedDeployment): Diagnostic[] {
-  if (deployment.postgresVersions === undefined) return [];
+/** Finds each PostgreSQL that would get the files of another major version. `change` is null in a first deployment. */
+export function otherVersions(
+  view: View,
+  deployment: PreparedDeployment,
+  change: ComparedChange | null,
+): Harm[] {
+  const versions = new Map(deployment.harmFacts?.postgresVersions);
+  if (versions.size === 0) return [];
   return newServersOf(view, deployment).flatMap((server) => {
     const { name, spec, major, place } = server;
-    const found = versionsFor(server, deployment);
+    const found = versionsFor(server, versions.get(place.source) ?? []);
     if (found.length === 0 || found.includes(major)) return [];
     const way =
       addedDatabaseOf(name, spec) !== null && Number(major) > Number(found[0])
         ? `to upgrade: flotilla database upgrade -p ${deployment.project.name} --to ${major}`
         : 'for another version, see "Update the database" in docs/guide/databases.md';
-    return problem({
-      severity: onlyWarns(deployment) ? 'warning' : 'error',
+    const harm = {
       code: 'CLUSTER_DATABASE_VERSION',
       path: `services.${name}.image`,
       message: `PostgreSQL ${major} can't read the files of version ${found[0]} in ${placeText(place)}`,
       hint: `use an image of version ${found[0]}; ${way}`,
-    });
+    } as const;
+    const service = change?.present.find((one) => one.name === name);
+    if (service !== undefined && change?.isRollbackOf(`services.${name}`) === true)
+      return { ...harm, path: `services.${name}`, spare: sparingService(view, service) };
+    return { ...harm, isAllowed: isPreparedByStep(view, deployment, { name, places: [place] }) };
   });
 }
 
 /** Lists the servers whose image or mounts would change. A restore brings its own files. */
 export function newServersOf(view: View, deployment: PreparedDeployment): NewServer[] {
-  const { project, options, images, imageCommands, restoredFrom } = deployment;
-  if (restoredFrom !== undefined) return [];
+  const { project, options } = deployment;
+  if (intentOf(deployment) === 'restore') return [];
   const present = new Map(servicesOfProject(view, project.name).map((one) => [one.name, one]));
   const { all } = select(project, { services: options.services, withDependencies: !options.noDeps });
   return all.flatMap((name) => {
-    const [spec, id, before] = [project.services[name], images?.[name]?.id, present.get(name)];
+    const [spec, id, before] = [
+      project.services[name],
+      imageOf(deployment, name)?.id,
+      present.get(name),
+    ];
     if (spec?.volumes === undefined || spec.entrypoint != null) return [];
     if (id !== undefined && before?.image?.id === id && isEqual(before.spec.volumes, spec.volumes))
       return [];
-    const imageCommand = imageCommands?.[id ?? ''];
+    const imageCommand = nextCommandOf(deployment, name);
     const major = imageCommand === undefined ? majorOfTag(view, spec) : imageCommand.postgresMajor;
     if (major === undefined) return [];
     return placesWrittenInFile(view, project, name)
@@ -76,9 +91,9 @@ export function officialTagOf({ image = '', build, entrypoint }: Service): strin
 }
 
 /** Lists the versions of the files that a server would find. With its own PGDATA, it only looks there. */
-function versionsFor({ spec, place }: NewServer, { postgresVersions }: PreparedDeployment): string[] {
+function versionsFor({ spec, place }: NewServer, versions: PostgresVersions): string[] {
   const own = spec.environment?.['PGDATA'];
-  return (postgresVersions?.get(place.source) ?? []).flatMap(([dir, version]) =>
+  return versions.flatMap(([dir, version]) =>
     own == null || cleanPath(own) === cleanPath(`${place.target}/${dir}`) ? version : [],
   );
 }

@@ -1,11 +1,14 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { refusalOf } from '../../../base/refusal.ts';
-import { type Database, isDataDir } from '../../../model/data/databases.ts';
+import { isDataDir } from '../../../model/data/databases.ts';
+import { graphOf } from '../../../graph/graph.ts';
+import { completedBefore } from '../../../graph/order.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import {
   databaseBelow,
   databaseOf,
   serverFilesIn,
+  type ServiceDatabase,
   type ServiceFacts,
 } from '../../../model/data/database-server.ts';
 import { clusterGap } from '../../../model/node-version.ts';
@@ -33,7 +36,7 @@ type Server = {
   readonly service: ServiceObject;
   readonly place: WrittenPlace;
   readonly files: string;
-  readonly database: Database;
+  readonly database: ServiceDatabase;
 };
 type ImageCommands = PreparedDeployment['imageCommands'];
 
@@ -70,7 +73,7 @@ export function checkSecondServers(
     );
     if (staying !== undefined) return refusal(view, server, staying);
     const twin = starting.slice(0, index).find(isRival);
-    if (twin !== undefined) return startTogether(server, twin, isReturn);
+    if (twin !== undefined) return startTogether(server, twin, isReturn || isInTurn(next, server, twin));
     return rivals.length > 0 ? olderManagerWarning(view, server) : [];
   });
 }
@@ -126,7 +129,14 @@ function wrappedServersOf(view: View, service: ServiceObject, facts: ServiceFact
     const files = JSON.stringify([place.source, dir, entrypoint, cmd]);
     const isOwn =
       isDataDir(database, place.target) && !touches(ofOthers, place) && !files.includes('{{');
-    return isOwn ? { service, place, files, database: { ...database, hasDirPerServer: true } } : [];
+    return isOwn
+      ? {
+          service,
+          place,
+          files,
+          database: { ...database, isServer: true, isGuess: false, hasDirPerServer: true },
+        }
+      : [];
   });
 }
 
@@ -144,7 +154,11 @@ function isScaledUp(server: Server, running: readonly Server[]): boolean {
   )?.service;
   const countOf = (one: ServiceObject): number =>
     commonWrites(one, () => undefined).length > 0 ? mostContainers(one) : 1;
-  return !mayShareDir(server) && countOf(server.service) > Math.max(1, before ? countOf(before) : 0);
+  return (
+    !mayShareDir(server) &&
+    !server.database.isGuess &&
+    countOf(server.service) > Math.max(1, before ? countOf(before) : 0)
+  );
 }
 
 /** Whether several such servers may be harmless in one mount. A script can choose a subdirectory for each. */
@@ -189,13 +203,15 @@ function isAwaited(old: Server, { service }: Server, successors: readonly Server
   );
 }
 
-function refusal(view: View, { service, place }: Server, { service: other }: Server): Diagnostic {
+function refusal(view: View, server: Server, rival: Server): Diagnostic {
+  const [{ service, place }, other] = [server, rival.service];
   const containerName = activeTasks(view, other)[0]?.containerName ?? other.name;
   const isContainer = other.run !== undefined || isStandalone(other.projectName);
   const stop = isContainer
     ? `flotilla stop ${containerName}`
     : `flotilla app stop -p ${other.projectName} ${other.name}`;
   return problem({
+    severity: severityOf(server, rival),
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `service ${service.run?.of ?? service.name} would start a second database server on ${placeText(place)}, ` +
@@ -205,14 +221,25 @@ function refusal(view: View, { service, place }: Server, { service: other }: Ser
   });
 }
 
-function startTogether(server: Server, twin: Server, isReturn: boolean): Diagnostic {
+/** Whether one of two services has run to its end before the other starts. */
+function isInTurn(view: View, { service: left }: Server, { service: right }: Server): boolean {
+  const specs = servicesOfProject(view, left.projectName).map((one) => [one.name, one.spec] as const);
+  const graph = graphOf({ services: Object.fromEntries(specs) });
+  return (
+    completedBefore(graph, left.name).includes(right.name) ||
+    completedBefore(graph, right.name).includes(left.name)
+  );
+}
+
+/** A guess is no reason to refuse. */
+function severityOf(...servers: readonly Server[]): Diagnostic['severity'] {
+  return servers.some((one) => one.database.isGuess) ? 'warning' : 'error';
+}
+
+function startTogether(server: Server, twin: Server, isAllowed: boolean): Diagnostic {
   const { service, place } = server;
-  const isInTurn = [
-    service.spec.depends_on?.[twin.service.name],
-    twin.service.spec.depends_on?.[service.name],
-  ].some((one) => one?.condition === 'service_completed_successfully');
   return problem({
-    severity: isReturn || isInTurn || mayShareDir(server) ? 'warning' : 'error',
+    severity: isAllowed || mayShareDir(server) ? 'warning' : severityOf(server, twin),
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `services ${twin.service.name} and ${service.name} both start a database server on ${placeText(place)}; ` +

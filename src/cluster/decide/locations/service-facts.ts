@@ -1,6 +1,6 @@
-import type { ServiceFacts } from '../../../model/data/database-server.ts';
+import type { ImageCommand, ServiceFacts } from '../../../model/data/database-server.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
-import type { ServiceObject } from '../../../model/objects.ts';
+import type { PinnedImage, ServiceObject } from '../../../model/objects.ts';
 import { tasksOfService, type View } from '../../state/view.ts';
 
 /** Adds the command of a service's image, as its containers have reported it, or as a deployment has found it. */
@@ -14,4 +14,17 @@ export function factsOf(
       status.image !== undefined && (own === specHash || status.image.id === image?.id),
   );
   return { projectName, spec, imageCommand: reporter?.status.image ?? imageCommands[image?.id ?? ''] };
+}
+
+/** The image that a deployment gives a service, if it is chosen yet. */
+export function imageOf(
+  { versions, images }: PreparedDeployment,
+  name: string,
+): PinnedImage | undefined {
+  return versions?.[name]?.image ?? images?.[name];
+}
+
+/** The command of that image, if the leader has it. */
+export function nextCommandOf(deployment: PreparedDeployment, name: string): ImageCommand | undefined {
+  return deployment.imageCommands?.[imageOf(deployment, name)?.id ?? ''];
 }

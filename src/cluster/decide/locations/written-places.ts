@@ -52,7 +52,10 @@ export function placesWrittenInFile(view: View, project: Project, serviceName: s
 }
 
 /** Whether one of the places is this one, or lies above or below it. */
-export function touches(places: readonly WrittenPlace[], { source }: WrittenPlace): boolean {
+export function touches(
+  places: readonly WrittenPlace[],
+  { source }: Pick<WrittenPlace, 'source'>,
+): boolean {
   return places.some((one) => isOverlapping(one.source, source));
 }
 
