@@ -12,7 +12,7 @@ export type Origin = {
   /** Whether a read-only mount without files is reported. */
   readonly namesEmptyMounts: boolean;
   /** How a missing path gets to the server. */
-  readonly toSend: (path: string) => string;
+  readonly toSend: (path: string, project: string) => string;
 };
 
 /** The origins that an entry point names itself. For `flotilla compose`, the origin follows from the connection. */
@@ -21,8 +21,8 @@ export type StatedOrigin = 'upload' | 'push' | 'editor' | 'revision';
 const toAdd = (): string => 'add it to the project, or remove the mount';
 const toCommit = (): string =>
   'commit it; if it must not be committed, see "Files that must not be committed" in docs/override.md';
-const toInclude = (path: string): string =>
-  `commit it; or, if Git ignores it: flotilla deploy --include ${path}`;
+const toInclude = (path: string, project: string): string =>
+  `commit it; or, if Git ignores it: flotilla deploy -p ${project} --include ${path}`;
 
 const origins: Readonly<Record<StatedOrigin | 'shell' | 'deployer' | 'remote', Origin>> = {
   shell: {

@@ -1,10 +1,14 @@
+import { join } from 'node:path';
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { isWithin, relativePath } from '../../base/absolute-path.ts';
 import { badRequest } from '../../base/bad-request.ts';
+import { limits } from '../../base/limits.ts';
 import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
 import { filledPathOf } from '../../model/data/file-keys.ts';
-import { ignoredPaths } from '../../os/paths/checkout-files.ts';
+import { filesInCopy } from '../../model/revisions/copied-files.ts';
+import { joinParts, openArchive } from '../../os/packed-files.ts';
+import { ignoresAny } from '../../os/paths/checkout-files.ts';
 import { FilledPath } from '../../os/paths/filled-path.ts';
 import { includedRecords } from './records.ts';
 import type { GitRun } from '../../model/git.ts';
@@ -94,17 +98,25 @@ async function fromRepository(
   return { commit, isReusable: ref === undefined && !hasSubmodules, fetched, knownHosts, ignoredMounts };
 }
 
-/** Lists the paths that the running version mounts, and that the commit ignores or only `--include` has sent. */
+/** Lists the paths that the running version mounts, if the commit ignores one of their files or only `--include` has sent them. */
 async function ignoredMountsOf({ queries }: Context, { project, dir }: Places): Promise<string[]> {
   const { source, mounted = {} } = storedRevision(queries.view(), project, null) ?? {};
   if (source == null) return [];
   const top = source.checkoutDir ?? source.workingDir;
-  const paths = Object.keys(mounted)
-    .filter((one) => filledPathOf(one) === null && one !== top && isWithin(top, one))
-    .map((one) => relativePath(top, one));
   const included = queries.record(includedRecords, project)?.value ?? [];
-  return [
-    ...paths.filter((path) => included.some((one) => isWithin(`/${one}`, `/${path}`))),
-    ...(await ignoredPaths(dir, paths, { env: gitEnvironment, isSnapshot: true })),
-  ];
+  const ignores = (paths: readonly string[]): Promise<boolean> =>
+    ignoresAny(dir, paths, { env: gitEnvironment, isSnapshot: true });
+  const ignored: string[] = [];
+  for (const [key, { parts }] of Object.entries(mounted)) {
+    if (filledPathOf(key) !== null || key === top || !isWithin(top, key)) continue;
+    const path = relativePath(top, key);
+    if (included.some((one) => isWithin(`/${one}`, `/${path}`))) ignored.push(path);
+    else if (parts.length > 0 && (await ignores([`${path}/`]))) {
+      const names = filesInCopy(
+        await openArchive(joinParts(parts), 2 * limits.deployedFilesUnpackedMax),
+      );
+      if (await ignores(names.map((name) => join(path, name)))) ignored.push(path);
+    }
+  }
+  return ignored;
 }

@@ -12,13 +12,10 @@ import type { LoadedProject } from '../load-project.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
 import type { Answer, Offer } from './sending.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import { placeholders } from '../../model/data/sent-files.ts';
 import { namesIn } from '../../os/compose-host.ts';
-import { joinParts, openArchive, hasList } from '../../os/packed-files.ts';
-import { runningRevision } from './laptop-files.ts';
+import { runningFiles } from './laptop-files.ts';
 import { hasRealFiles } from './project-mounts.ts';
 import type { Origin } from '../origin.ts';
-import { limits } from '../../base/limits.ts';
 
 /** What the nodes have said about a path of the project. `unsent`: why its files can't be sent. */
 export type Finding = {
@@ -120,14 +117,17 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
     const hint =
       origin.directory === 'snapshot' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
-        : origin.toSend(shellWord(relative(projectDirOf(loaded.deployment), path)));
+        : origin.toSend(
+            shellWord(relative(projectDirOf(loaded.deployment), path)),
+            loaded.deployment.project.name,
+          );
     // Files that a commit has removed are meant to go.
     const isIgnored = loaded.source.ignoredMounts?.includes(path) === true;
     const isDropped = isIgnored || (loaded.source.isJailed === true && isBehindBrokenLink(path));
     const cause = isIgnored
       ? `Git ignores what ${shown} holds`
       : `the link to ${shown} leads to no file of the project`;
-    if (isDropped && (await runsWithFiles(path, reporter)))
+    if (isDropped && (await runningFiles(loaded, path, reporter.access)).length > 0)
       remarks.push({
         path,
         severity: 'error',
@@ -142,23 +142,6 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
 function isBehindBrokenLink(path: string): boolean {
   if (pathExistsSync(path)) return false;
   return namesIn(dirname(path)).has(basename(path)) || isBehindBrokenLink(dirname(path));
-}
-
-/** Whether the running revision has a copy of this path with real files. */
-async function runsWithFiles(
-  path: string,
-  { loaded: { deployment }, access }: Reporter,
-): Promise<boolean> {
-  const revision = await runningRevision(deployment.project.name, access);
-  if (revision?.source == null) return false;
-  const copy = revision.mounted[join(revision.source.workingDir, relative(deployment.workingDir, path))];
-  if (copy === undefined) return false;
-  if (hasList(copy.parts[0] ?? '')) return true;
-  const opened = await openArchive(joinParts(copy.parts), 2 * limits.deployedFilesUnpackedMax);
-  return (
-    typeof opened === 'string' ||
-    opened.some((one) => one.kind !== 'dir' && !placeholders.has(basename(one.name)))
-  );
 }
 
 function differing(

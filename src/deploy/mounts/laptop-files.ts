@@ -18,6 +18,7 @@ import { compare, entriesAt } from './sending.ts';
 import { databaseDirsOf, screen, type Screened, type Withheld } from './withheld.ts';
 import { parseFileList } from '../../model/data/file-list.ts';
 import type { SentEntry } from '../../model/data/sent-files.ts';
+import { filesInCopy } from '../../model/revisions/copied-files.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 
 /* Decides what the mounts of a laptop's project leave out, and tells the user what stays and what travels. */
@@ -90,19 +91,28 @@ export async function screenCopy(
 async function deployedEntries(
   { deployment: { project, workingDir } }: LoadedProject,
   path: string,
-  access: Access,
+  access: Pick<Access, 'client' | 'signal'>,
 ): Promise<readonly Pick<SentEntry, 'name' | 'kind' | 'digest'>[]> {
   const revision = await runningRevision(project.name, access);
   const formerPath = join(revision?.source?.workingDir ?? workingDir, relative(workingDir, path));
   const { parts = [] } = revision?.mounted[path] ?? revision?.mounted[formerPath] ?? {};
   const opened =
-    parts.length === 0 ? [] : await openArchive(joinParts(parts), limits.deployedFilesUnpackedMax);
+    parts.length === 0 ? [] : await openArchive(joinParts(parts), 2 * limits.deployedFilesUnpackedMax);
   return typeof opened === 'string' ? parseFileList(opened).entries : opened;
+}
+
+/** Lists the files that the running revision has for a mounted path. */
+export async function runningFiles(
+  loaded: LoadedProject,
+  path: string,
+  access: Pick<Access, 'client' | 'signal'>,
+): Promise<string[]> {
+  return filesInCopy(await deployedEntries(loaded, path, access));
 }
 
 export async function runningRevision(
   project: string,
-  { client, signal }: Access,
+  { client, signal }: Pick<Access, 'client' | 'signal'>,
 ): Promise<StoredRevision | null> {
   try {
     return (await client.call(readRevision, { project }, signal)).revision;

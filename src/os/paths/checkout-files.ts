@@ -47,27 +47,20 @@ export async function unignoredFiles(dir: string, env: Environment): Promise<Che
 }
 
 /**
- * Lists those of the paths that Git ignores, or all of whose files it would ignore. They need not exist.
- * `isSnapshot`: only the directory's own `.gitignore` files count. A path that Git can't judge counts as not ignored.
+ * Whether Git ignores one of these paths, which need not exist. With a slash at its end, a path also counts if `PATH/*`
+ * is ignored. `isSnapshot`: only the directory's own `.gitignore` files count. false if Git can't judge them.
  */
-export async function ignoredPaths(
+export async function ignoresAny(
   dir: string,
   paths: readonly string[],
   { env, isSnapshot = false }: { readonly env: Environment; readonly isSnapshot?: boolean },
-): Promise<string[]> {
-  if (paths.length === 0) return [];
-  const check = async (flags: readonly string[]): Promise<string[]> => {
-    const ignored: string[] = [];
-    for (const path of paths) {
-      // With the slash, `dist/` and `dist/*` match, too. Git ends with 1 if nothing does.
-      const words = [...flags, 'check-ignore', '--no-index', '--quiet', '--', `./${path}/`];
-      if ((await git(dir, env, words).catch(() => null)) !== null) ignored.push(path);
-    }
-    return ignored;
-  };
-  return !isSnapshot && hasRepository(dir)
-    ? check([])
-    : withEmptyRepository(dir, env, check).catch(() => []);
+): Promise<boolean> {
+  const input = paths.map((path) => `./${path}\0`).join('');
+  const check = (flags: readonly string[]): Promise<string> =>
+    git(dir, env, [...flags, 'check-ignore', '--no-index', '-z', '--stdin'], { input });
+  const checking = !isSnapshot && hasRepository(dir) ? check([]) : withEmptyRepository(dir, env, check);
+  // Git ends with 1 if nothing matches.
+  return (await checking.catch(() => null)) !== null;
 }
 
 /** Git only reads `.gitignore` for a repository, so this gives it an empty one elsewhere. */

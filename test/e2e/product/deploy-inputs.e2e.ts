@@ -101,7 +101,7 @@ test("a remembered path doesn't send the ignored files of a colleague who has no
   const files = { 'compose.yaml': JSON.stringify({ services: { web: idle } }), '.gitignore': 'dist' };
   const own = laptopOf(world, 'site', { ...files, 'dist/page': '' });
   await own.ok('deploy --include dist');
-  const other = laptopOf(world, 'site', { ...files, 'dist/dump.sql': '' }, { seenAt: '/srv' });
+  const other = laptopOf(world, 'site', { ...files, 'dist/dump.sql': '' }, { seenAt: '/media' });
   expect(await other.run('deploy -p site')).toEqual({
     code: 1,
     output: expect.stringMatching(/^(?![^]*Sending)[^]*of yours: dist\/dump.sql[^]*--include dist/),
@@ -116,6 +116,8 @@ test('a mount may become empty on purpose, but not because Git ignores its files
     'compose.yaml': JSON.stringify({ services: { web } }),
     'www/a.html': '',
     'conf/a': '',
+    'conf/cache/a.pyc': '',
+    '.gitignore': 'conf/*\n!conf/a',
   };
   const site = laptopOf(world, 'site', files);
   await site.ok('deploy');

@@ -33,7 +33,12 @@ const idle = {
 
 test('a commit may empty a mount, unless it ignores its files', async () => {
   const services = { web: { ...idle, volumes: ['./www:/www:ro', './conf:/conf:ro'] }, worker: idle };
-  await repository.push({ 'compose.yaml': JSON.stringify({ services }), 'www/a': '', 'conf/a': '' });
+  await repository.push({
+    'compose.yaml': JSON.stringify({ services }),
+    '.gitignore': 'conf/*\n!conf/a',
+    'www/a': '',
+    'conf/a': '',
+  });
   await run(`git add shop ${repository.url} --poll 0 --trial 0`);
   expect(await run('git logs --follow shop')).toEqual(ending(0, /deployed\n/));
   await repository.git('rm', '-q', 'conf/a');

@@ -5,13 +5,14 @@ import { withParents } from '../../../base/absolute-path.ts';
 import { firstOf } from '../../../base/units.ts';
 import { lastOf } from '../../../deploy/events.ts';
 import type { LoadedProject } from '../../../deploy/load-project.ts';
+import { runningFiles } from '../../../deploy/mounts/laptop-files.ts';
 import { hasRealFiles, isOfProject, mountsOf } from '../../../deploy/mounts/project-mounts.ts';
 import type { Upload } from '../../../deploy/upload/read-checkout.ts';
 import { sourcesOf } from '../../../model/data/mount-kinds.ts';
 import { placeholders } from '../../../model/data/sent-files.ts';
 import { isLoaderVariable, type RunInputs } from '../../../model/run-inputs.ts';
 import { entriesIn } from '../../../os/compose-host.ts';
-import { ignoredPaths } from '../../../os/paths/checkout-files.ts';
+import { ignoresAny } from '../../../os/paths/checkout-files.ts';
 import type { Target } from '../../application/application.ts';
 import { composeFilesOf } from '../../application/check-name.ts';
 import { orNull } from '../../application/or-null.ts';
@@ -85,14 +86,14 @@ export async function findLeftOut(
   return { warnings, ignoredMounts: await ignoredMountsOf(context, loaded, { upload, code }) };
 }
 
-/** Lists the read-only mounts without sent files that have files here, or whose path Git ignores. */
+/** Lists the read-only mounts without sent files, if Git ignores one of the files that they run with. */
 async function ignoredMountsOf(
-  { env }: CliContext,
-  { deployment }: LoadedProject,
+  context: CliContext,
+  loaded: LoadedProject,
   { upload, code: { included = [] } }: Omit<Order, 'inputs'>,
 ): Promise<string[]> {
   const { directory } = upload;
-  const tops = sourcesOf(mountsOf(deployment), 'source').map((one) => relative(directory, one));
+  const tops = sourcesOf(mountsOf(loaded.deployment), 'source').map((one) => relative(directory, one));
   if (tops.length === 0) return [];
   const withCode = pathsWithCode(upload);
   const empty = tops.filter(
@@ -101,9 +102,21 @@ async function ignoredMountsOf(
       !path.startsWith('..') &&
       !withParents(path).some((one) => included.includes(one)),
   );
-  const filled = empty.filter((path) => hasRealFiles(join(directory, path)));
-  const others = empty.filter((path) => !filled.includes(path));
-  return [...filled, ...(await ignoredPaths(directory, others, { env }))];
+  const ignored: string[] = [];
+  for (const path of empty) {
+    const source = join(directory, path);
+    if (!hasRealFiles(source) && !(await ignoresAny(directory, [`${path}/`], context))) continue;
+    const names = await runningFiles(loaded, source, { client: await context.daemon() });
+    if (
+      await ignoresAny(
+        directory,
+        names.map((name) => join(path, name)),
+        context,
+      )
+    )
+      ignored.push(path);
+  }
+  return ignored;
 }
 
 /** Lists the sent files that are no placeholders, and their directories. */
