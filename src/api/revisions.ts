@@ -63,7 +63,14 @@ export const changeVariables = operation({
   body: message(
     object({
       variables: mapOf(
-        nullable(object({ value: text, isSecret: optional(flag), isInherited: optional(flag) })),
+        nullable(
+          object({
+            value: text,
+            isSecret: optional(flag),
+            isPublic: optional(flag),
+            isInherited: optional(flag),
+          }),
+        ),
         variableName,
       ),
     }),
