@@ -79,7 +79,7 @@ function withForwardHint(error: unknown, context: CliContext, words: readonly st
   const rest = [...words.map(shellWord), ...(lacksPort ? ['PORT'] : [])].join(' ');
   return new AppError({
     ...error.toJSON(),
-    hint: `for a service of ${application}: flotilla app port-forward ${rest}`,
+    hint: `for a service of ${application}: flotilla app port-forward -p ${application} ${rest}`,
   });
 }
 

@@ -78,6 +78,7 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
     throw unknownCommand('flotilla', name, { known: Object.keys(commands), refused: notYet, rest });
   if (localCommands.includes(name))
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
+  context.commandName = name === 'container' ? rest[0] : name;
   if (!rest.includes('--help')) {
     if (unixCommands.includes(name)) refuseOnWindows(`\`flotilla ${name}\``);
     if (reachOf(name, rest[0]) === 'link' && context.isCalledDocker !== true)
@@ -85,7 +86,6 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   }
   if (context.isCalledDocker !== true && (isForAnyManager(name) || name === 'node'))
     context.managers = { mayFallBack: isForAnyManager(name) };
-  context.commandName = name === 'container' ? rest[0] : name;
   try {
     await (await command.load()).run(rest, context);
   } catch (error) {

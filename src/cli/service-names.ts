@@ -61,3 +61,6 @@ export async function findTask(
   const [task, ...others] = tasks.filter((one) => reference !== '' && one.id.startsWith(reference));
   return task === undefined || others.length > 0 ? null : task;
 }
+
+/** `db` may be the beginning of an ID by chance, so a word of that length only counts as a container's name. */
+export const chanceLengthMax = 4;

@@ -17,7 +17,11 @@ export function variableHint(names: readonly string[], { deployment, files }: Lo
   const [tag, other] = [names.find((one) => inImages.has(one)), names.find((one) => !inImages.has(one))];
   const store = `flotilla env set ${deployment.project.name} ${other}=VALUE`;
   return [
-    ...(tag === undefined ? [] : [`To give this version its image: flotilla deploy --var ${tag}=VALUE`]),
+    ...(tag === undefined
+      ? []
+      : [
+          `To give this version its image: flotilla deploy -p ${deployment.project.name} --var ${tag}=VALUE`,
+        ]),
     ...(other === undefined ? [] : [`To store a value (add --secret for a password): ${store}`]),
   ].join('; ');
 }

@@ -203,5 +203,7 @@ export function optionCommand(
   { owner, isUpload }: { readonly owner: string; readonly isUpload?: boolean | undefined },
   flags: string,
 ): string {
-  return isUpload === true ? `flotilla deploy ${flags}` : `flotilla git update ${owner} ${flags}`;
+  return isUpload === true
+    ? `flotilla deploy -p ${owner} ${flags}`
+    : `flotilla git update ${owner} ${flags}`;
 }

@@ -20,12 +20,17 @@ export const unknownOrigin: CodeOrigin = { remotes: [], roots: [] };
 
 const hashesMax = 20;
 
-/** Two repositories are only unrelated if their remotes differ and their histories share nothing. */
+/** Whether the code has no remote and no commit, or nobody has noted them. */
+export function isUnknownOrigin({ remotes, roots }: CodeOrigin): boolean {
+  return remotes.length + roots.length === 0;
+}
+
+/** Two repositories are only unrelated if both have remotes and a history, and they share none of them. */
 export function relationOf(one: CodeOrigin, other: CodeOrigin): 'related' | 'unrelated' | 'unknown' {
   const shares = (key: HashList): boolean => one[key].some((hash) => other[key].includes(hash));
   if (shares('remotes') || shares('roots')) return 'related';
-  const hasRemotes = one.remotes.length + other.remotes.length > 0;
-  return hasRemotes && one.roots.length > 0 && other.roots.length > 0 ? 'unrelated' : 'unknown';
+  const isKnown = [one, other].every(({ remotes, roots }) => remotes.length > 0 && roots.length > 0);
+  return isKnown ? 'unrelated' : 'unknown';
 }
 
 /** What is known after a deployment. A fork or a shallow clone adds to it, and an unrelated repository replaces it. */

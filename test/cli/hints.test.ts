@@ -1,11 +1,12 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createClient } from '../../src/api/client.ts';
 import { inspectCode } from '../../src/api/uploads.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { remoteOf } from '../../src/cli/remote/contexts.ts';
+import { storeToken } from '../../src/cli/remote/tokens.ts';
 import { runIn } from '../../src/cli/run.ts';
 import * as offers from '../../src/model/problems/fix-actions.ts';
 import { lostChangeHint } from '../../src/wire/http-client.ts';
@@ -93,7 +94,7 @@ test.for([
 });
 
 test.for([
-  ['flotilla env ls', 'flotilla deploy --port 80', 'flotilla deploy --port 80'],
+  ['flotilla env ls', 'flotilla deploy --port 80', 'flotilla deploy -p shop --port 80'],
   [
     'flotilla env ls',
     'on that node: flotilla ps; then flotilla ps',
@@ -119,8 +120,20 @@ test('a rollback that loses its connection names its revision', async () => {
 
 test('an empty --context removes nothing on the linked server, but other commands still work', async () => {
   expect((await type('flotilla --context  app rm --dry-run')).asked).toEqual([]);
+  expect((await type('flotilla --context  backup restore')).asked).toEqual([]);
+  for (const line of ['env rm KEY', 'domain rm a.example.com', 'override rm'])
+    expect((await type(`flotilla --context  ${line}`)).asked).toEqual(['ssh://prod']);
   expect((await type('flotilla --context  status')).asked).toEqual(['ssh://prod']);
   expect((await type('flotilla --context  status', { dir: 'other' })).asked).toEqual(['local']);
+});
+
+test("a command for an admin doesn't get a context with the caller's token", async () => {
+  const hint = 'ask an admin to run: flotilla permit add shop a; then flotilla status';
+  const printed = async () => (await type('flotilla --context staging status', { hint })).hint;
+  expect(await printed()).toMatch(/--context staging permit.*--context staging status/);
+  storeToken({ DOCKER_CONFIG: home }, 'staging', 'FLTKU-1-abc');
+  onTestFinished(() => storeToken({ DOCKER_CONFIG: home }, 'staging', null));
+  expect(await printed()).toMatch(/flotilla permit.*--context staging status/);
 });
 
 test('a late --context is told its place', async () => {

@@ -9,6 +9,7 @@ test.for([
   ['a shallow clone', ['team'], [], 'related'],
   ['a shallow clone of a mirror', ['mirror'], [], 'unknown'],
   ['a directory without Git', [], [], 'unknown'],
+  ['a new history without a remote', [], ['other'], 'unknown'],
   ['another project', ['other'], ['other'], 'unrelated'],
 ])('%s with %j and %j is %s', ([, remotes, roots, relation]) => {
   const own = { remotes, roots };

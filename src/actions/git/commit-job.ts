@@ -44,7 +44,8 @@ export function commitJobOf(
     constraints.length === 0
       ? undefined
       : chooseBuildNode(queries.all('node'), { project, constraints });
-  const again = place.isUpload === true ? 'flotilla deploy' : `flotilla git sync ${project}`;
+  const again =
+    place.isUpload === true ? `flotilla deploy -p ${project}` : `flotilla git sync ${project}`;
   if (builder === null)
     throw new AppError({
       code: 'DAEMON_GIT_FAILED',

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { listProjects } from '../../api/projects.ts';
 import { readRevision } from '../../api/revisions.ts';
 import type { KnownCode } from '../../api/uploads.ts';
 import { AppError } from '../../base/app-error.ts';
@@ -33,17 +34,32 @@ export async function composeFilesOf(
 }
 
 /**
- * Refuses files whose `name:` differs both from the link and from the files that run. If it only differs from the
- * link, or depends on a variable, this warns. Errors: CLI_OTHER_APPLICATION.
+ * Warns of files whose `name:` differs from the link. It refuses them if the files that run lack that name, and either
+ * it is that of another application, or an option has chosen these files in place of others. `known`: the remembered
+ * options. Errors: CLI_OTHER_APPLICATION.
  */
-export async function checkName(context: CliContext, target: Target, code: KnownCode): Promise<void> {
+export async function checkName(
+  context: CliContext,
+  target: Target,
+  { code, known }: Readonly<Record<'code' | 'known', KnownCode>>,
+): Promise<void> {
   if (target.nameSource !== 'link') return;
-  const written = writtenName((await composeFilesOf(target, code)).map((one) => one.text));
+  const nameIn = (files: readonly ComposeFile[]): string => writtenName(files.map((one) => one.text));
+  const written = nameIn(await composeFilesOf(target, code));
   const [name, project] = [normalizeName(written), target.name];
   if (name === '' || name === project) return;
   const running = await runningName(context, project);
+  const usual = await composeFilesOf(target, known);
+  const all = await (await context.daemon()).call(listProjects, {}).catch(orNull);
+  const isOther =
+    (usual.length > 0 && nameIn(usual) !== written) || all?.some((one) => one.name === name) === true;
   const message = `the compose files have \`name: ${written}\`, but this checkout is linked to ${project}`;
-  if (running === null || normalizeName(running) === name || `${written}${running}`.includes('$'))
+  if (
+    !isOther ||
+    running === null ||
+    normalizeName(running) === name ||
+    `${written}${running}`.includes('$')
+  )
     return note(context, `warning: ${message}, so they are deployed as ${project}`);
   throw new AppError({
     code: 'CLI_OTHER_APPLICATION',

@@ -3,7 +3,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { type KnownCode, noteCodeOrigin } from '../../api/uploads.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
-import { type CodeOrigin, originAfter, relationOf, remoteName } from '../../model/code-origin.ts';
+import {
+  type CodeOrigin,
+  isUnknownOrigin,
+  originAfter,
+  relationOf,
+  remoteName,
+} from '../../model/code-origin.ts';
 import { ancestryOf, unignoredFiles } from '../../os/paths/checkout-files.ts';
 import type { CliContext } from '../context.ts';
 import { pauseBefore } from '../pause.ts';
@@ -34,7 +40,7 @@ export async function checkOrigin(
   const { name } = target;
   const otherPlace =
     found.otherPlace ??
-    (isEmpty(known) ? null : await otherPartOf(context, target, { dir: options?.dir, nextDir }));
+    (isUnknownOrigin(known) ? null : await otherPartOf(context, target, { dir: options?.dir, nextDir }));
   if (otherPlace !== null)
     throw new AppError({
       code: 'CLI_OTHER_APPLICATION',
@@ -54,7 +60,7 @@ export async function warnOfOtherOrigin(
   target: Target,
   { origin: known }: KnownCode,
 ): Promise<void> {
-  if (known === undefined || isEmpty(known)) return;
+  if (known === undefined || isUnknownOrigin(known)) return;
   const place = (await compare(context, target, known))?.otherPlace;
   if (place == null) return;
   note(
@@ -64,27 +70,36 @@ export async function warnOfOtherOrigin(
   if (context.err.isTty) await pauseBefore(context, 'The change');
 }
 
+/** Reads the repository of a directory. null: Git can't read it. */
+export async function originOfCheckout(
+  { env }: CliContext,
+  directory: string,
+): Promise<CodeOrigin | null> {
+  const ancestry = await ancestryOf(directory, env).catch(orNull);
+  if (ancestry === null) return null;
+  const remotes = ancestry.urls.map((url) => sha256Hex(remoteName(url)));
+  return { remotes, roots: ancestry.roots, dir: ancestry.prefix };
+}
+
 /** Compares the checkout with the application's origin. null: Git can't read it. */
 async function compare(
   context: CliContext,
   { nameSource, directory, link, server }: Target,
   known: CodeOrigin,
 ): Promise<Comparison | null> {
-  const ancestry = await ancestryOf(directory, context.env).catch(orNull);
-  if (ancestry === null) return null;
-  const own = {
-    remotes: ancestry.urls.map((url) => sha256Hex(remoteName(url))),
-    roots: ancestry.roots,
-    dir: ancestry.prefix,
-  };
+  const own = await originOfCheckout(context, directory);
+  if (own === null) return null;
   const same = { own, otherPlace: null, isInDoubt: false };
-  if (nameSource === 'option' || isEmpty(known)) return same;
+  if (nameSource === 'option' || isUnknownOrigin(known)) return same;
   const relation = relationOf(known, own);
   // A link belongs to a path, which may hold another repository by now.
   if (relation === 'unrelated')
     return { ...same, otherPlace: 'a repository that shares no remote and no commit with this one' };
-  if (nameSource === 'link' && (server.source === 'link' || link?.server === server.name)) return same;
-  if (relation === 'unknown') return { ...same, isInDoubt: true };
+  const isLinked = nameSource === 'link' && (server.source === 'link' || link?.server === server.name);
+  const hasOtherHistory =
+    own.roots.length > 0 && known.roots.length > 0 && own.remotes.length + known.remotes.length > 0;
+  if (relation === 'unknown') return { ...same, isInDoubt: !isLinked || hasOtherHistory };
+  if (isLinked) return same;
   return (await hasNeighbour(context, directory, own.dir, known.dir))
     ? { ...same, otherPlace: partText(known.dir) }
     : same;
@@ -103,10 +118,6 @@ async function otherPartOf(
 
 function partText(dir: string | undefined): string {
   return `${dir}, another directory of this repository`;
-}
-
-function isEmpty({ remotes, roots }: CodeOrigin): boolean {
-  return remotes.length + roots.length === 0;
 }
 
 /** Whether Git still tracks the application's directory, beside this one. A move may leave untracked files there. */

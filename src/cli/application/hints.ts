@@ -2,6 +2,7 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import type { CliContext } from '../context.ts';
 import { currentContextName, defaultContext } from '../remote/contexts.ts';
+import { tokenOf } from '../remote/tokens.ts';
 import { findLink } from './links.ts';
 import { type Reach, reachOf } from './reach.ts';
 import { optionFor, serverOf } from './server.ts';
@@ -27,13 +28,19 @@ const clauseEnd = /[;.] |\n/;
  * Whether the command at an offset is inside of double quotes, where advice cites a user, or is for another machine.
  * Advice arrives as text, also from older servers, so this is a convention, which test/tidy/hints.test.ts checks. The
  * command's clause names its place: "on that node: COMMAND", "on HOST, COMMAND", "COMMAND on a manager" or
- * "`COMMAND` there".
+ * "`COMMAND` there". A command for "an admin" can't use a context with the caller's token.
  */
-function isForElsewhere(advice: string, offset: number): boolean {
+function isForElsewhere(shell: Shell, advice: string, offset: number): boolean {
   const line = advice.slice(advice.lastIndexOf('\n', offset) + 1, offset);
+  const clause = line.split(clauseEnd).at(-1) ?? '';
   const [rest = ''] = advice.slice(offset).split(clauseEnd, 1);
   const isQuoted = line.split('"').length % 2 === 0 && advice.includes('"', offset);
-  return isQuoted || placeBefore.test(line.split(clauseEnd).at(-1) ?? '') || placeAfter.test(rest);
+  const isForAdmin = /\ban admin\b/.test(clause) && hasToken(shell);
+  return isQuoted || isForAdmin || placeBefore.test(clause) || placeAfter.test(rest);
+}
+
+function hasToken({ env }: Shell): boolean {
+  return Boolean(env['FLOTILLA_ACCESS_TOKEN'] || tokenOf(env, currentContextName(env)));
 }
 
 /**
@@ -44,7 +51,7 @@ export function forShell(shell: Shell, advice: string): string {
   return advice.replace(
     commandStart,
     (start: string, name: string, verb: string | undefined, offset: number) => {
-      if (isForElsewhere(advice, offset)) return start;
+      if (isForElsewhere(shell, advice, offset)) return start;
       const reach = reachOf(name, verb);
       if (shell.commandNames?.includes(name) !== true || reach === 'machine' || verb === '--help')
         return start;
@@ -99,9 +106,6 @@ function serverOption(shell: Shell, reach: Reach): string[] {
 /** Returns `-p NAME` for advice that lacks it: `deploy`, and the commands of `compose` that show what runs. */
 function applicationOption({ application }: Shell, name: string, verb: string = ''): string[] {
   if (application === undefined || verb === '-p') return [];
-  const isNeeded =
-    name === 'deploy'
-      ? application.isGiven
-      : name === 'compose' && ['ps', 'logs', 'history'].includes(verb);
+  const isNeeded = name === 'deploy' || (name === 'compose' && ['ps', 'logs', 'history'].includes(verb));
   return isNeeded ? ['-p', application.name] : [];
 }

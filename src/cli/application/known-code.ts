@@ -1,6 +1,8 @@
+import { readVariables } from '../../api/revisions.ts';
 import { inspectCode, type KnownCode } from '../../api/uploads.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { appOptionRows } from '../../model/app-options.ts';
+import { secretSpellings } from '../../model/revisions/secret-spellings.ts';
 import { usualTrialMs } from '../../model/revisions/trial.ts';
 import type { CliContext } from '../context.ts';
 import { note } from '../remote/announce.ts';
@@ -20,10 +22,19 @@ export async function knownCodeOf(
   return known ?? { files: [], profiles: [] };
 }
 
-/** Names the options that a deployment of the application gets, if it has any. */
-export function noteOptions(context: CliContext, project: string, code: KnownCode): void {
-  const words = flagsOf(code);
-  if (words.length > 0) note(context, `Remembered options of ${project}: ${words.join(' ')}`);
+/** Names the options that a deployment of the application gets, if it has any. Its stored secrets are hidden. */
+export async function noteOptions(context: CliContext, project: string, code: KnownCode): Promise<void> {
+  const { buildCommand, startCommand, migrateCommand } = code.options ?? {};
+  const hasCommand = [buildCommand, startCommand, migrateCommand].some(Boolean);
+  const stored = hasCommand
+    ? await (await context.daemon()).call(readVariables, { project }).catch(orNull)
+    : null;
+  const secrets = Object.values(stored ?? {}).flatMap((one) => (one.isSecret === true ? one.value : []));
+  const line = secretSpellings(secrets).reduce(
+    (shown, one) => shown.replaceAll(one, '***'),
+    flagsOf(code).join(' '),
+  );
+  if (line !== '') note(context, `Remembered options of ${project}: ${line}`);
 }
 
 /** Writes options as the words of `deploy`. */

@@ -25,7 +25,8 @@ export function namingTarget(client: ApiClient, context: CliContext): ApiClient 
 
 /**
  * Names the server, the application and its remembered options, once. A user without other servers needs none of
- * them. It also warns if the directory has chosen an application whose code comes from elsewhere.
+ * them. It also warns if the directory has chosen an application whose code comes from elsewhere. Errors: those of
+ * `checkPart`.
  */
 export function nameTarget(context: CliContext): Promise<void> {
   return (context.targetNamed ??= printTarget(context));
@@ -34,13 +35,14 @@ export function nameTarget(context: CliContext): Promise<void> {
 async function printTarget(context: CliContext): Promise<void> {
   if (context.application === undefined) return;
   const { name, isGiven } = context.application;
+  if (!isGiven) await (await import('./check-part.ts')).checkPart(context);
   const { machine } = await context.daemon();
   const hasServers = machine !== undefined || remoteContextNames(context.env).length > 0;
   if (!hasServers && isGiven) return;
   if (machine !== undefined) machine.announce(name);
   else if (hasServers) note(context, `${name} on this machine`);
   const known = await knownCodeOf(context, name);
-  if (hasServers) noteOptions(context, name, known);
+  if (hasServers) await noteOptions(context, name, known);
   if (isGiven) return;
   const { warnOfOtherOrigin } = await import('./check-origin.ts');
   await warnOfOtherOrigin(context, await targetOf(context, {}), known);

@@ -54,12 +54,15 @@ export function followLink(context: CliContext): void {
   });
 }
 
-/** Warns that an unset variable in a script means the linked server. Errors: CLI_USAGE for a removal or a restore. */
+/** The commands that follow a link, and remove or replace data. */
+const takingData = /^(?:(?:app|database|node) (?:rm|remove)|(?:backup|volume) restore)$/;
+
+/** Warns that an unset variable in a script means the linked server. Errors: CLI_USAGE if data would go. */
 function checkEmptyOption(context: CliContext, server: string): void {
   const empty = (['context', 'host'] as const).find((one) => context.typed?.[one] === '');
   if (empty === undefined) return;
   const message = `--${empty} is empty, and this checkout is linked to ${server}`;
-  if (['rm', 'remove', 'restore'].includes(context.words?.[0] ?? ''))
+  if (takingData.test(`${context.commandName} ${context.words?.[0]}`))
     throw new AppError({ code: 'CLI_USAGE', message, hint: 'name a server, or leave the option out' });
   note(context, `warning: ${message}, so the command goes there`);
 }

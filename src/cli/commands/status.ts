@@ -77,5 +77,5 @@ async function noteTarget(context: CliContext, given: string | undefined): Promi
     context,
     given === undefined ? `On ${title}; this checkout deploys ${project}` : `${given} on ${title}`,
   );
-  noteOptions(context, project, await knownCodeOf(context, project));
+  await noteOptions(context, project, await knownCodeOf(context, project));
 }

@@ -7,7 +7,7 @@ import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { explain } from '../explain.ts';
 import { printStatus } from './status.ts';
-import { jobsNamed } from '../service-names.ts';
+import { chanceLengthMax, jobsNamed } from '../service-names.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
 
 /** By the name of a service, of any application, or of a container. These names come before those of applications. */
@@ -25,7 +25,8 @@ async function runWhy({ args: names }: Parsed, context: CliContext): Promise<voi
   const named = all.filter((one) => one.serviceName === name || serviceNameOf(one) === name);
   // NOTE: `ps` only knows the containers of this node, and a service that waits for a node has none.
   const tasks = (named.length > 0 ? [] : await client.call(listTasks, {})).filter(
-    (one) => one.containerName === name || (name !== '' && one.containerId.startsWith(name)),
+    (one) =>
+      one.containerName === name || (name.length > chanceLengthMax && one.containerId.startsWith(name)),
   );
   const services = all.filter(
     (service) =>

@@ -1,3 +1,4 @@
+import { checkPart } from '../application/check-part.ts';
 import type { CliContext } from '../context.ts';
 import { copyFiles, copyPlaces } from '../copy-files.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
@@ -16,6 +17,7 @@ export async function cp(
   const { source, target, name: service } = copyPlaces(places, 'service');
   const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
+  if (source.container === null) await checkPart(context);
   const client = await context.daemon();
   const all =
     options['all'] === true

@@ -24,6 +24,8 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
       servicesOfProject(view, projectName).map(({ name, spec }) => [name, spec]),
     );
     const isUpload = isLastUploaded(recordOf(view, runRecords, projectName)?.value);
+    // A single file gets its volume from a build, so its command sends the directory where it is typed.
+    const needsCode = isUpload && found.some(({ form }) => form === 'file');
     yield {
       kind: 'data-outside-volume',
       key: `data-outside-volume:${path}`,
@@ -33,7 +35,9 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
       projectName,
       cause: `${serviceName} has written data to ${path}, which no backup has, and which its next container will lack`,
       detail: ownDataText(one),
-      fix: ownDataAdvice(one, { found, services, isUpload }),
+      fix:
+        (needsCode ? `in the checkout of ${projectName}, ` : '') +
+        ownDataAdvice(one, { found, services, isUpload }),
     };
   }
 }
@@ -68,7 +72,7 @@ export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
       fix:
         (hasVolume
           ? ''
-          : 'First give that path a volume, with flotilla volume add or the option --volume. ') +
+          : `First give that path a volume, with \`flotilla volume add PATH -p ${projectName}\` or the option --volume. `) +
         keptAdvice(name),
     };
   }

@@ -60,7 +60,7 @@ async function* chooseBase(
   access: Access,
 ): Reporting<BasePin | undefined> {
   const [known, askedMs, isAsked] = [job.bases?.[tag], job.startedMs, job.inputs?.pull === true];
-  if (!isAsked && !isRenewed) return yield* keepOwnBase(tag, known, access);
+  if (!isAsked && !isRenewed) return yield* keepOwnBase(tag, job, access);
   if (!isAsked && !isRenewalDue(known, askedMs)) return known;
   const tagged = await imageOnServer(tag, access);
   try {
@@ -90,15 +90,16 @@ async function* chooseBase(
 /** Keeps the digest that `--pull` has got for a tag of the user, until somebody moves that tag on the server. */
 async function* keepOwnBase(
   tag: string,
-  known: BasePin | undefined,
+  { bases, projectName }: CommitJob,
   access: Access,
 ): Reporting<BasePin | undefined> {
+  const known = bases?.[tag];
   if (known?.pin === undefined) return undefined;
   const tagged = await imageOnServer(tag, access);
   const hasMoved = tagged !== null && tagged.Id !== known.taggedId;
   const text = hasMoved
     ? `The server's ${tag} has changed since the last --pull, so the build starts from that image`
-    : `The base image ${tag} stays at ${known.pin}. To ask for a newer one: flotilla deploy --pull`;
+    : `The base image ${tag} stays at ${known.pin}. To ask for a newer one: flotilla deploy -p ${projectName} --pull`;
   yield { kind: 'note', text };
   return hasMoved ? undefined : known;
 }

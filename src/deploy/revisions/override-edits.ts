@@ -77,7 +77,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   if (text !== null) return { text, host };
   throw badRequest(
     `the override file of ${projectName} has other routes for ${host}, or an alias where the route belongs`,
-    `edit it yourself: flotilla override show ${projectName}, and then flotilla override set`,
+    `edit it yourself: flotilla override show ${projectName}, and then flotilla override set ${projectName} FILE`,
   );
 }
 

@@ -85,7 +85,7 @@ async function* unbuiltVariables({ source, files }: LoadedProject, kept: readonl
   const command =
     revision?.commit === undefined
       ? 'flotilla compose up --build'
-      : `flotilla deploy (with a repository: flotilla git sync ${projectName})`;
+      : `flotilla deploy -p ${projectName} in its checkout (with a repository: flotilla git sync ${projectName})`;
   yield {
     kind: 'warning',
     message:
@@ -270,5 +270,5 @@ function withFiles({ revision, projectName }: LoadedProject['source']): string {
   return revision?.commit === undefined
     ? "run `flotilla compose up` in the project's directory"
     : 'make this change in the repository; ' +
-        `for a changed variable, run \`flotilla git sync ${projectName}\` or \`flotilla deploy\``;
+        `for a changed variable, run \`flotilla git sync ${projectName}\` or, in its checkout, \`flotilla deploy -p ${projectName}\``;
 }

@@ -112,18 +112,34 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
       /^store on this machine/,
     );
     expect(await sh('store', 'flotilla port-forward db 80', 1)).toContain(
-      'flotilla app port-forward db 80',
+      'flotilla app port-forward -p store db 80',
     );
   });
 
-  test("a service comes before another application's container, and before the laptop's", async () => {
-    await sh('wiki', 'flotilla --context prod deploy; flotilla compose up -d');
+  test("a service comes before another application's container, but not before the laptop's", async () => {
+    await sh('wiki', 'flotilla --context prod deploy');
     expect(await who()).toBe('store\n');
-    expect(await sh('store', 'flotilla restart db')).toMatch(
-      /db on this machine.*db on prod.*store-db-1/s,
-    );
+    expect(await sh('store', 'flotilla restart db')).toMatch(/db on prod.*store-db-1/s);
+    await sh('wiki', 'flotilla compose up -d');
+    await sh('store', 'flotilla restart db', 3);
+    expect(await sh('store', 'flotilla logs db')).toContain('db on this machine');
+    const refusal = await sh('store', "flotilla exec db sh -c 'echo $WHO'", 3);
+    const [ofContainer, ofService] = refusal.match(/flotilla .*/g);
+    expect(await sh('store', `${ofContainer} </dev/null`)).toBe('wiki\n');
+    expect(await sh('store', `${ofService} </dev/null`)).toBe('store\n');
+    await sh('store', 'flotilla context use prod; flotilla exec db true; flotilla context use default');
+    await sh('wiki', 'flotilla compose down');
     await laptop.ok('run -d --name mine --stop-signal KILL busybox sleep 1d'.split(' '));
     expect(await sh('store', 'flotilla exec mine echo here')).toBe('here\n');
+  });
+
+  test('a short word is not taken for the beginning of an ID', async () => {
+    const id = await servers[0].ok(['ps', '-q', '--filter', 'name=^db$']);
+    for (const line of ['restart WORD', 'exec WORD true', 'logs WORD', 'why WORD'])
+      expect(await sh('store', `flotilla ${line.replace('WORD', id.slice(0, 3))}`, 1)).toContain(
+        'no such service',
+      );
+    expect(await sh('store', `flotilla exec ${id.slice(0, 5)} sh -c 'echo $WHO'`)).toBe('wiki\n');
   });
 
   test('scaling, copying and the kept volumes follow the link', async () => {
@@ -162,6 +178,63 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     await sh('stranger', 'flotilla --context prod deploy -p store');
     expect(await sh('store', 'flotilla deploy', 1)).toContain('CLI_OTHER_APPLICATION');
     await sh('store', 'flotilla deploy -p store');
+  });
+
+  test('a new history or a new name in the linked checkout only warns', async () => {
+    write({ 'notes/compose.yaml': compose('notes') });
+    await sh(
+      'notes',
+      'git init -q; git add -A; git commit -qm one; flotilla --context prod deploy --trial 0',
+    );
+    await sh('notes', 'git commit -q --amend -m two; git remote add origin git@git.test:notes');
+    expect(await sh('notes', 'flotilla deploy')).toContain('may have come from another repository');
+    expect(await sh('notes', 'flotilla deploy')).not.toContain('warning');
+    const again = 'rm -rf .git; git init -q; git add -A; git commit -qm three; flotilla deploy';
+    expect(await sh('notes', again)).toContain('may have come from another repository');
+    write({ 'notes/compose.yaml': compose('wiki') });
+    expect(await sh('notes', 'flotilla deploy', 1)).toContain('add -p wiki');
+    write({ 'notes/compose.yaml': compose('jotter') });
+    expect(await sh('notes', 'flotilla deploy')).toContain('deployed as notes');
+    await sh('notes', 'flotilla app rm -f');
+  });
+
+  test("a change in another application's part of a monorepo needs -p", async () => {
+    const Dockerfile = 'FROM busybox\nEXPOSE 80\nSTOPSIGNAL KILL\nCMD httpd -f';
+    write({
+      'suite/site/Dockerfile': Dockerfile,
+      'suite/admin/Dockerfile': Dockerfile,
+      'suite/admin/src/a': '',
+      'suite/lib/a': '',
+    });
+    await sh('suite', `${repository('suite')}; flotilla --context prod deploy --dir site --trial 0`);
+    for (const flags of ['-p admin --dir admin', '-p staging --dir site'])
+      await sh('suite', `flotilla deploy ${flags} --trial 0`);
+    const changes = [
+      'deploy',
+      'deploy --dry-run',
+      'rollback',
+      'app stop',
+      'app rm -f',
+      'app scale web=2',
+      'app cp a web:/',
+      'restart web',
+      'exec web true',
+      'env set A=1',
+      'env apply',
+      'domain add a.localhost',
+      'volume add /data',
+      'database add redis',
+      'backup schedule nightly --storage offsite',
+    ];
+    for (const line of changes)
+      expect(await sh('suite/admin/src', `flotilla ${line}`, 1)).toContain('add -p admin, or -p suite');
+    await sh(
+      'suite/admin',
+      'flotilla env ls; flotilla logs web; flotilla env set -p suite A=1; flotilla deploy -p admin',
+    );
+    for (const dir of ['site', 'lib'])
+      expect(await sh(`suite/${dir}`, 'flotilla env set A=2')).not.toContain('warning');
+    await sh('suite', 'for app in suite admin staging; do flotilla app rm -f $app; done');
   });
 
   test('a namesake in a monorepo needs -p, but a moved directory goes on', async () => {

@@ -16,6 +16,7 @@ import { backupFlags } from './flags.ts';
 import { saveStorage } from './storage.ts';
 import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 import { applicationOf } from '../../application/application.ts';
+import { checkPart } from '../../application/check-part.ts';
 import { findLink } from '../../application/links.ts';
 import { listProjects } from '../../../api/projects.ts';
 import { isTyped } from '../../is-typed.ts';
@@ -148,6 +149,7 @@ async function ofDirectory(context: CliContext, schedule: string): Promise<Parse
   const application = await applicationOf(context, {});
   const all = await (await context.daemon()).call(listProjects, {});
   if (!all.some((one) => one.name === application)) return {};
+  await checkPart(context);
   if (schedule !== application && all.some((one) => one.name === schedule))
     await context.err.write(
       `WARN the schedule ${schedule} backs up ${application}, the application of this directory. ` +

@@ -23,6 +23,7 @@ import { trialFlag, trialMsOf } from '../../trial-flag.ts';
 import { forShell } from '../../application/hints.ts';
 import { checkName } from '../../application/check-name.ts';
 import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
+import { checkPart } from '../../application/check-part.ts';
 import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
 import { otherTargetNotes } from '../../application/other-target.ts';
 import { note } from '../../remote/announce.ts';
@@ -106,9 +107,10 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     trialMs: given.trialMs ?? known.trialMs,
     options: mergedAppOptions(known.options ?? {}, given.options ?? {}),
   };
-  await checkName(context, checkout, code);
+  await checkPart(context);
+  await checkName(context, checkout, { code, known });
   const origin = await checkOrigin(context, checkout, { ...known, nextDir: code.options.dir });
-  noteOptions(context, project, code);
+  await noteOptions(context, project, code);
   checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);

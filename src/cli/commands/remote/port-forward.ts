@@ -4,9 +4,11 @@ import type { Command } from 'commander';
 import { inspectContainer, listContainers } from '../../../api/containers.ts';
 import { connectToPort } from '../../../api/port-forward.ts';
 import { listServices } from '../../../api/services.ts';
+import { inspectAccess } from '../../../api/swarm.ts';
 import { AppError, isAppError } from '../../../base/app-error.ts';
 import { codeOf } from '../../../wire/http-client.ts';
 import { tunnel } from '../../../wire/tunnel.ts';
+import { orNull } from '../../application/or-null.ts';
 import { usage } from '../../compose/options.ts';
 import type { ApiClient, CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
@@ -36,25 +38,24 @@ async function runPortForward(
   );
 }
 
-/** A container, or a running one of a service. */
+/** A container, or a running one of a service. A service comes before the beginning of an ID. */
 async function containerNamed(client: ApiClient, name: string): Promise<string> {
-  try {
-    return (await client.call(inspectContainer, { name })).Name.replace(/^\//, '');
-  } catch (error) {
-    if (!isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND')) throw error;
-    const service = (await client.call(listServices, {})).find((one) => serviceNameOf(one) === name);
-    if (service === undefined) throw error;
-    const found = (await client.call(listContainers, { project: service.projectName })).find(
-      ({ serviceName, state }) => serviceName === service.serviceName && state === 'running',
-    );
-    if (found === undefined)
-      throw new AppError({
-        code: 'CLI_NO_CONTAINER',
-        message: `service ${name} is not running`,
-        hint: `flotilla why ${name}`,
-      });
-    return found.name;
-  }
+  const inspect = async (): Promise<string> =>
+    (await client.call(inspectContainer, { name })).Name.replace(/^\//, '');
+  if ((await inspect().catch(orNull)) === name) return name;
+  const services = await client.call(listServices, {}).catch(orNull);
+  const service = services?.find((one) => serviceNameOf(one) === name);
+  if (service === undefined) return inspect();
+  const found = (await client.call(listContainers, { project: service.projectName })).find(
+    ({ serviceName, state }) => serviceName === service.serviceName && state === 'running',
+  );
+  if (found === undefined)
+    throw new AppError({
+      code: 'CLI_NO_CONTAINER',
+      message: `service ${name} is not running`,
+      hint: `flotilla why ${name}`,
+    });
+  return found.name;
 }
 
 /** `find` names the container for each connection, so that forwarding continues after an update. */
@@ -67,6 +68,12 @@ export async function forwardPorts(
   if (isIP(address) === 0) throw usage(`--address must be an IP address, not "${address}"`);
   const client = await context.daemon();
   const name = await find(client);
+  if ((await client.call(inspectAccess, {}).catch(orNull))?.user?.role === 'viewer')
+    throw new AppError({
+      code: 'DAEMON_NOT_PERMITTED',
+      message: `a viewer can't connect to the ports of ${name}`,
+      hint: 'ask an admin',
+    });
   const { promise: ended, resolve, reject } = Promise.withResolvers<void>();
   const forward = async (plain: Socket, port: number): Promise<void> => {
     plain.on('error', () => undefined);
