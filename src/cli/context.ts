@@ -57,6 +57,11 @@ export type Output = {
   readonly rows: () => number;
 };
 
+/** The value of a variable of the shell whose name a user has typed. `constructor` is such a name, too. */
+export function exportedValue(env: CliContext['env'], name: string): string | undefined {
+  return Object.hasOwn(env, name) ? env[name] : undefined;
+}
+
 /** Ends a command with a given exit code. */
 export class ExitWith extends Error {
   readonly exitCode: number;

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { AppError } from '../base/app-error.ts';
 import { cleanSaved, decodeSaved } from '../base/saved-text.ts';
 import type { Folder } from '../init/recipe.ts';
@@ -8,6 +8,8 @@ import { entriesIn } from '../os/compose-host.ts';
 
 /** Lock files are the largest. */
 export const sourceBytesMax: number = 32 * 1024 * 1024;
+/** Python's manifests are parsed several times, and TOML is slow to parse. */
+const manifestBytesMax = 1024 * 1024;
 
 /**
  * A directory, as the generator of compose files reads it. Each subdirectory is listed once, so take a new one after
@@ -26,7 +28,10 @@ export function sourceFolder(dir: string): Folder {
   return {
     names: (path) => listings.get(path) ?? list(path),
     text: (path) => {
-      const found = readPlainFile(join(dir, path), { maxBytes: sourceBytesMax });
+      const isManifest = ['pyproject.toml', 'Pipfile'].includes(basename(path));
+      const found = readPlainFile(join(dir, path), {
+        maxBytes: isManifest ? manifestBytesMax : sourceBytesMax,
+      });
       if (found.kind === 'file') return sourceText(found.content);
       // The generator also searches subdirectories, which may belong to a container.
       if (found.kind === 'missing' || found.kind === 'directory' || path.includes('/')) return null;

@@ -21,7 +21,8 @@ export function pyprojectOf(folder: Folder): Pyproject {
   ];
   const { dependencies, dynamic } = project ?? {};
   const isDynamic =
-    Array.isArray(dynamic) && dynamic.some((one) => String(one).endsWith('dependencies'));
+    Array.isArray(dynamic) &&
+    dynamic.some((one) => typeof one === 'string' && one.endsWith('dependencies'));
   const ranges: Readonly<Record<string, string>> = {
     project: textIn(project ?? {}, 'requires-python'),
     tool: textIn(recordIn(poetry ?? {}, 'dependencies') ?? {}, 'python'),

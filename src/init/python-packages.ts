@@ -112,7 +112,9 @@ export function pythonVersionOf(folder: Folder, minorMax: number): string {
     /^python +(3\.\d+)/m.exec(folder.text('.tool-versions') ?? '') ??
     (usesPipfile(folder) ? /^(3\.\d+)/.exec(pipfileVersionOf(folder)) : null);
   if (pinned?.[1] !== undefined) return pinned[1];
-  const limits = [...pyprojectOf(folder).pythonRange.matchAll(/([<>=~^!]*)\s*3\.(\d+)(\.[\d*]+)?/g)];
+  const limits = [
+    ...pyprojectOf(folder).pythonRange.matchAll(/([<>=~^!]{0,3})\s{0,9}3\.(\d+)(\.[\d*]+)?/g),
+  ];
   const allowed = minors.filter((minor) =>
     limits.every(([, operator = '', number, patch]) => {
       if (operator === '<') return minor < Number(number);

@@ -22,6 +22,12 @@ test.for([
 test.for([
   [{ at: '2h' }, 'its oldest one is of 2026-03-01T14:20:00Z'],
   [{ at: '2026-03-01T16:00Z' }, 'is in the future'],
+  [{ at: '2026-02-30' }, 'a day that its month does not have'],
+  [{ at: '2026-02-29T00:30:30+05:30' }, 'a day that its month does not have'],
+  [{ at: 'Nov 31 2025 10:00' }, 'a day that its month does not have'],
+  [{ at: '2026-01-31T23:30-05:00' }, 'its oldest one is'],
+  [{ at: '2024-02-29' }, 'its oldest one is'],
+  [{ at: '30d' }, 'its oldest one is'],
   [{ at: 'noon' }, '--at takes a time'],
   [{ at: '' }, '--at takes a time'],
   [{ at: '5m', snapshot: 'old' }, 'give one of them'],

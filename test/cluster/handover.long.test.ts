@@ -133,14 +133,14 @@ test('a renamed database that was only created does not start beside its former 
   expect(world.up(fileOf({ postgres: db }, { noStart: true })).isRefused).toBe(false);
   world.settle();
   expect(() => start(world, 'postgres')).toThrow(
-    'second database server on /srv/db, where shop-db-1 runs',
+    'second database server on /srv/db, where container shop-db-1 runs',
   );
   expect(world.up(fileOf({ postgres: db })).isRefused).toBe(true);
   stop(world, 'db');
   expect(() => start(world)).toThrow('both start a database server');
   expect(world.up(fileOf({ postgres: db })).isRefused).toBe(false);
   world.settle();
-  expect(() => start(world, 'db')).toThrow('where shop-postgres-1 runs');
+  expect(() => start(world, 'db')).toThrow('where container shop-postgres-1 runs');
 });
 
 test.for([

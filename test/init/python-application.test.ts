@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { pyprojectOf } from '../../src/init/python-manifests.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,4 +77,9 @@ test("Django's committed database gets a warning that says how to get an account
     { owner: 'shop' },
   );
   expect(warnings).toEqual([expect.stringContaining('-p shop web python manage.py createsuperuser')]);
+});
+
+test('`dynamic` in a pyproject.toml may hold tables', () => {
+  const folder = folderOf({ 'pyproject.toml': '[project]\ndynamic = [{a = 1}, "dependencies"]' });
+  expect(pyprojectOf(folder).dependencies).toBe('dynamic');
 });

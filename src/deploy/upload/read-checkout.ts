@@ -81,8 +81,31 @@ export async function readCheckout(
         "these files are sent, although Git doesn't track them",
         head === null ? [] : outermost(others.names, trackedNames),
       ),
+      ...modeWarnings(directory, onDisk, deviations),
     ],
   };
+}
+
+/** Names the files that are executable here, but not on the server, because Git ignores the modes on this disk. */
+function modeWarnings(
+  directory: string,
+  onDisk: ReadonlyMap<string, UploadEntry>,
+  deviations: readonly Deviation[],
+): string[] {
+  // Some disks show every file as executable. There, only scripts count.
+  const hasModes = onDisk.values().some((one) => one.kind === 'file');
+  const isScript = (content: Uint8Array | null): boolean =>
+    new TextDecoder().decode(content?.subarray(0, 2)) === '#!';
+  const names = deviations
+    .flatMap(({ file, kind }) =>
+      kind === 'file' && onDisk.get(file.name)?.kind === 'program' ? file.name : [],
+    )
+    .filter((name) => hasModes || isScript(readBytesSync(join(directory, name))));
+  if (names.length === 0) return [];
+  return [
+    "some files are sent without their x bit, because Git doesn't have it. " +
+      `To keep it, run this in ${directory}: git update-index --chmod=+x -- ${names.map(shellWord).join(' ')}`,
+  ];
 }
 
 /** Gives the files the contents, kinds and names that Git has for them. */

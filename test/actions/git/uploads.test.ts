@@ -245,9 +245,19 @@ test.for(['.', 'app'])(
     laptop = join(laptop, dir);
     await upload();
     expect(sh(allFiles, server)).toBe(sh(allFiles, join(top, 'clone', dir)));
-    expect(await readCheckout(laptop, env)).toMatchObject({ head: { hasChanges: false }, warnings: [] });
+    expect(await readCheckout(laptop, env)).toMatchObject({
+      head: { hasChanges: false },
+      warnings: [expect.stringMatching(/git update-index --chmod=\+x -- dos$/)],
+    });
   },
 );
+
+test('on a disk that shows every file as executable, only scripts are named for their x bit', async () => {
+  sh(
+    `echo a >page; echo '#!/bin/sh' >run; ${committed}; git config core.fileMode false; chmod +x page run`,
+  );
+  expect((await readCheckout(laptop, env)).warnings).toEqual([expect.stringMatching(/ -- run$/)]);
+});
 
 test.for(['skip-worktree', 'assume-unchanged'])(
   'an edit under --%s travels, is named, and counts',

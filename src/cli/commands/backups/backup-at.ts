@@ -10,12 +10,27 @@ export function restoreTimeOf(options: Readonly<Record<string, unknown>>, nowMs:
   if (atMs === null) return null;
   if (options['snapshot'] !== undefined)
     throw usage('--at and --snapshot both choose the backup; give one of them');
+  if (isPastEndOfMonth(String(options['at']), atMs, nowMs))
+    throw usage(`--at ${String(options['at'])} names a day that its month does not have`);
   if (atMs > nowMs)
     throw usage(
       `--at ${String(options['at'])} is in the future: it is ${timeText(nowMs)} now`,
       "a time without a zone is in this computer's zone; for UTC, end it with Z",
     );
   return atMs;
+}
+
+const dayMs = 86_400_000;
+
+/** Whether a date, in any notation, has a day such as February 30, which `Date.parse` takes for one in March. */
+function isPastEndOfMonth(date: string, dateMs: number, nowMs: number): boolean {
+  return [...date.matchAll(/(?<![\d:.])(?:29|30|31)(?![\d:])/g)].some(({ 0: number, index }) => {
+    const middle = new Date(
+      timeFlag('--at', `${date.slice(0, index)}15${date.slice(index + 2)}`, nowMs) ?? 0,
+    );
+    const isDay = Math.round((dateMs - middle.getTime()) / dayMs) === Number(number) - 15;
+    return isDay && Number(number) > new Date(middle.getFullYear(), middle.getMonth() + 1, 0).getDate();
+  });
 }
 
 /** The last backup that was finished at a time. In: the backups, newest first. Errors: ENGINE_VOLUME_BACKUP. */

@@ -1,13 +1,13 @@
 import { type RunInputs, runInputsProblem } from '../../../model/run-inputs.ts';
 import { textList, usage } from '../../compose/options.ts';
-import type { CliContext } from '../../context.ts';
+import { type CliContext, exportedValue } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 
 /** Reads `--var`, `--pull` and `--no-cache`; undefined without any, so that an older daemon takes the call. */
 export function runInputsOf({ options }: Parsed, { env }: CliContext): RunInputs | undefined {
   const pairs = textList(options['var']).map((pair) => {
     const [name = '', ...rest] = pair.split('=');
-    const value = rest.length === 0 ? env[name] : rest.join('=');
+    const value = rest.length === 0 ? exportedValue(env, name) : rest.join('=');
     if (value === undefined) throw usage('--var takes KEY=VALUE, or a KEY that your shell exports');
     return [name, value] as const;
   });

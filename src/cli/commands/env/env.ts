@@ -10,7 +10,7 @@ import {
   variableSets,
 } from '../../../model/revisions/variables.ts';
 import { formatFlag, textList, usage } from '../../compose/options.ts';
-import type { CliContext } from '../../context.ts';
+import { type CliContext, exportedValue } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup } from '../../define-group.ts';
 import { collectText } from '../../filters.ts';
@@ -88,6 +88,8 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   if (isInherited && (files.length > 0 || args.some((one) => one.includes('='))))
     throw usage('--inherit takes keys without values');
   const place = placeOf(parsed);
+  const isSecret = typeof options['secret'] === 'boolean' ? options['secret'] : undefined;
+  const isPublic = options['public'] === true ? true : undefined;
   if (typeof options['fromRevision'] === 'string') {
     if (
       isInherited ||
@@ -97,12 +99,18 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
       args.some((one) => one.includes('='))
     )
       throw usage('--from-revision takes keys without values, and no other source of values');
-    const wanted = { ...place, revision: options['fromRevision'], names: args.slice(1) };
+    const wanted = {
+      ...place,
+      revision: options['fromRevision'],
+      names: args.slice(1),
+      isSecret,
+      isPublic,
+    };
     return change(parsed, context, await formerVariables(context, wanted));
   }
   const typed = args.slice(1).map((pair) => {
     const cut = pair.indexOf('=');
-    const value = isInherited ? '' : cut < 0 ? context.env[pair] : pair.slice(cut + 1);
+    const value = isInherited ? '' : cut < 0 ? exportedValue(context.env, pair) : pair.slice(cut + 1);
     // NOTE: it may be half of a password.
     if (value === undefined) throw usage('each variable is KEY=VALUE, or a KEY that your shell exports');
     return [cut < 0 ? pair : pair.slice(0, cut), value] as const;
@@ -110,8 +118,6 @@ async function runSet(parsed: Parsed, context: CliContext): Promise<void> {
   const all = [...Object.entries(readDotenvFiles(files, context)), ...typed];
   if (all.length === 0)
     throw usage('there is nothing to set: give KEY=VALUE, or --env-file with variables');
-  const isSecret = typeof options['secret'] === 'boolean' ? options['secret'] : undefined;
-  const isPublic = options['public'] === true ? true : undefined;
   const keepsExisting = options['keepExisting'] === true;
   const wanted =
     files.length > 0 || keepsExisting

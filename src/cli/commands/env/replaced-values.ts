@@ -1,4 +1,4 @@
-import { readRevision, readVariables } from '../../../api/revisions.ts';
+import { listVariables, readRevision, readVariables } from '../../../api/revisions.ts';
 import { AppError } from '../../../base/app-error.ts';
 import type { Variable, VariableSet } from '../../../model/revisions/variables.ts';
 import { usage } from '../../compose/options.ts';
@@ -39,14 +39,23 @@ export async function reportReplaced(
   return pairs;
 }
 
-/** Returns the stored values that a revision has used. One that has been removed since comes back as a secret. */
+/**
+ * Returns the stored values that a revision has used. One that was a secret, has become one, or has been removed since
+ * comes back as a secret, unless the user has given it a mark.
+ */
 export async function formerVariables(
   context: CliContext,
   {
     revision: number,
     names,
+    isSecret,
+    isPublic,
     ...owner
-  }: Owner & { readonly revision: string; readonly names: readonly string[] },
+  }: Owner &
+    Pick<Variable, 'isSecret' | 'isPublic'> & {
+      readonly revision: string;
+      readonly names: readonly string[];
+    },
 ): Promise<Record<string, Variable>> {
   if (!/^\d{1,9}$/.test(number)) throw usage('--from-revision takes the number of a revision');
   const { project } = owner;
@@ -63,11 +72,15 @@ export async function formerVariables(
           : `revision ${number} of ${project} has used no stored value of ${missing.join(', ')}`,
       hint: `to list the revisions: flotilla app history -p ${project}`,
     });
-  const stored = await client.call(readVariables, owner);
+  const stored = await client.call(listVariables, owner);
+  const production = await client.call(listVariables, { project });
+  const isHidden = (name: string): boolean =>
+    revision?.source?.secretNames?.includes(name) === true ||
+    [stored, production].some((all) => !Object.hasOwn(all, name) || all[name]?.isSecret === true);
   return Object.fromEntries(
     names.map((name) => [
       name,
-      { value: former.get(name) ?? '', ...(!Object.hasOwn(stored, name) && { isSecret: true }) },
+      { value: former.get(name) ?? '', isPublic, isSecret: isSecret ?? (!isPublic && isHidden(name)) },
     ]),
   );
 }

@@ -215,7 +215,7 @@ function refusal(view: View, server: Server, rival: Server): Diagnostic {
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `service ${service.run?.of ?? service.name} would start a second database server on ${placeText(place)}, ` +
-      `where ${containerName} runs; two servers can destroy a database's files`,
+      `where container ${containerName} runs; two servers can destroy a database's files`,
     hint: `give it data of its own, or stop the other server first: ${stop}`,
     path: `services.${service.name}.volumes`,
   });
