@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { removeNamedServices } from '../../src/api/containers.ts';
+import { inspectContainer, removeNamedServices } from '../../src/api/containers.ts';
 import { planPromotion } from '../../src/api/standby.ts';
 import { runIn } from '../../src/cli/run.ts';
 import * as offers from '../../src/model/problems/fix-actions.ts';
@@ -14,6 +14,8 @@ async function inputOfCommand({ command, operation }: FixAction): Promise<unknow
     if (called === removeNamedServices) return Promise.resolve({ removed: [] });
     if (called === planPromotion)
       return Promise.resolve({ standby: { volumes: [], from: null }, nowMs: 0 });
+    if (called === inspectContainer)
+      return Promise.resolve({ Id: 'a', Name: `/${input.name}`, Config: { Labels: {} } });
     if (called.method === 'GET') return Promise.resolve([]);
     sent ??= called === fixOperations[operation] ? input : called.path;
     throw new Error('recorded');

@@ -32,7 +32,7 @@ function shell() {
   };
 }
 
-test.for([
+test.for<[string, object]>([
   ['PLAIN', { isSecret: false }],
   ['GONE', { isSecret: true }],
   ['ONCE', { isSecret: true }],

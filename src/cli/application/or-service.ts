@@ -115,10 +115,11 @@ async function ambiguity(
   // That machine may have such a service, too, which would come first.
   const isHidden = container.project !== project && (await servicesOf(own, project)).includes(name);
   const option = optionFor(currentContextName({ ...context.env, DOCKER_CONTEXT: '', DOCKER_HOST: '' }));
+  const ofContainer = ['flotilla', option, commandName, rest(isHidden ? id : name)];
+  const ofService = ['flotilla', commandName, '-p', project, rest(name)];
   return usage(
     `${name} is both a container on ${place} and a service of ${project} on ${server}; nothing was done`,
-    `for the container: flotilla ${option} ${commandName} ${rest(isHidden ? id : name)}\n` +
-      `for the service: flotilla ${commandName} -p ${project} ${rest(name)}`,
+    `for the container: ${ofContainer.join(' ')}\nfor the service: ${ofService.join(' ')}`,
   );
 }
 

@@ -3,6 +3,7 @@ import { listJobs } from '../../api/schedules.ts';
 import { listServices } from '../../api/services.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError } from '../../base/app-error.ts';
+import { findLink } from '../application/links.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { explain } from '../explain.ts';
@@ -23,10 +24,10 @@ async function runWhy({ args: names }: Parsed, context: CliContext): Promise<voi
   const client = await context.daemon();
   const all = await client.call(listServices, {});
   const named = all.filter((one) => one.serviceName === name || serviceNameOf(one) === name);
+  const isId = name.length > (findLink(context) === null ? 0 : chanceLengthMax);
   // NOTE: `ps` only knows the containers of this node, and a service that waits for a node has none.
   const tasks = (named.length > 0 ? [] : await client.call(listTasks, {})).filter(
-    (one) =>
-      one.containerName === name || (name.length > chanceLengthMax && one.containerId.startsWith(name)),
+    (one) => one.containerName === name || (isId && one.containerId.startsWith(name)),
   );
   const services = all.filter(
     (service) =>

@@ -247,7 +247,7 @@ test.for(['.', 'app'])(
     expect(sh(allFiles, server)).toBe(sh(allFiles, join(top, 'clone', dir)));
     expect(await readCheckout(laptop, env)).toMatchObject({
       head: { hasChanges: false },
-      warnings: [expect.stringMatching(/git update-index --chmod=\+x -- dos$/)],
+      warnings: [expect.stringMatching(/git update-index --chmod=\+x -- (app\/)?dos$/)],
     });
   },
 );
