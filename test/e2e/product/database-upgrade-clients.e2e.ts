@@ -67,7 +67,9 @@ beforeAll(async () => {
   const web = 'services: {web: {image: busybox, command: sleep 1d, stop_signal: KILL}}';
   await laptopOf(world, 'shop', { 'compose.yaml': web }).ok('deploy');
   await ok('run -d --name outside --network shop_default --stop-signal KILL postgres:17 sleep 1d');
-  await sql(`create table counters as select unnest('{${Object.keys(clients)}}'::text[]) as name, 0 n`);
+  await sql(
+    `create table counters as select unnest('{${Object.keys(clients).join()}}'::text[]) as name, 0 n`,
+  );
 }, 600_000);
 afterAll(async () => {
   await world.run(['rm', '-fv', 'outside']);
