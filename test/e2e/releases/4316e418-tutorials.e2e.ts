@@ -3,16 +3,16 @@ import { followText, labOfTest } from '../manual/follow-page.ts';
 import { skipWithout } from './release.ts';
 import { releasedPage } from './released-manual.ts';
 
-skipWithout('df04ae64');
+skipWithout('4316e418');
 
 test.for([
   { page: 'docs/guide/getting-started.md', nodes: 1 },
   { page: 'docs/updates.md', nodes: 1 },
   { page: 'docs/builds.md', nodes: 1 },
 ])(
-  'the commands of $page of 0.6.0 print what that page shows',
+  'the commands of $page of 0.7.0 print what that page shows',
   { timeout: 300_000 },
   async ({ page, nodes }) => {
-    await followText(releasedPage('df04ae64', page), await labOfTest(nodes));
+    await followText(releasedPage('4316e418', page), await labOfTest(nodes));
   },
 );

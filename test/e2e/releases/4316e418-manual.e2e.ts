@@ -8,7 +8,7 @@ import { releasedCommands } from './released-manual.ts';
 // Two servers get the same applications from the last release, and one of them is upgraded. Both then run the
 // commands of that release's manual, page after page. What succeeds with the release must succeed after the upgrade.
 let lab: ReleaseLab;
-useRelease('df04ae64', 2, (opened) => void (lab = opened));
+useRelease('4316e418', 2, (opened) => void (lab = opened));
 
 /** These need other machines or programs, change the system or replace the store, or run until Ctrl-C. */
 const leftOut = [
@@ -58,7 +58,7 @@ function shell(machine: Machine, program: string, line: string): Promise<Ran> {
   return runProcess(() => machine.start(['sh', '-c', script], options), options);
 }
 
-test('each command of the manual of 0.6.0 that succeeds with 0.6.0 still succeeds', async () => {
+test('each command of the manual of 0.7.0 that succeeds with 0.7.0 still succeeds', async () => {
   await needDebian('restic=restic', '/usr/sbin/haproxy=haproxy');
   const [released, upgraded] = lab.machines;
   const onBoth = (line: string, program: string): Promise<Ran[]> =>
@@ -78,7 +78,7 @@ test('each command of the manual of 0.6.0 that succeeds with 0.6.0 still succeed
 
   const succeeded: string[] = [];
   const broken: string[] = [];
-  for (const [page, lines] of releasedCommands('df04ae64')) {
+  for (const [page, lines] of releasedCommands('4316e418')) {
     const runnable = lines.filter((line) => !leftOut.some((pattern) => pattern.test(line)));
     for (const line of runnable.length === 0 ? [] : [deploy, ...runnable]) {
       const [before, after] = await onBoth(line, 'command flotilla');
