@@ -4,7 +4,7 @@ import type { Folder } from './recipe.ts';
 /** How the packages of a Node.js project are installed. */
 export type Packages = {
   readonly manager: string;
-  /** The instruction that installs the manager, or sets it up. */
+  /** The instruction that installs the manager or sets it up; '' if there is none. */
   readonly tool: string;
   /** The files that decide what is installed. null: installing needs the sources, too. */
   readonly files: readonly string[] | null;
@@ -14,8 +14,6 @@ export type Packages = {
   readonly notes: readonly string[];
 };
 
-type Commands = Pick<Packages, 'tool' | 'install' | 'prune'>;
-
 const managersByLock: Readonly<Record<string, string>> = {
   'pnpm-lock.yaml': 'pnpm',
   'yarn.lock': 'yarn',
@@ -23,7 +21,7 @@ const managersByLock: Readonly<Record<string, string>> = {
   'package-lock.json': 'npm',
 };
 
-export function packagesOf(folder: Folder, manifest: JsonRecord): Packages {
+export function packagesOf(folder: Folder, manifest: JsonRecord, isPlainNpm: boolean): Packages {
   const names = folder.names('.');
   const locks = Object.keys(managersByLock).filter((one) => names.includes(one));
   const [, named, version] =
@@ -35,15 +33,13 @@ export function packagesOf(folder: Folder, manifest: JsonRecord): Packages {
   const engine = /^[~^=v]?(\d+(?:\.[\dx]+){0,2})$/.exec(
     textIn(recordIn(manifest, 'engines') ?? {}, manager),
   )?.[1];
-  const commands =
-    manager === 'npm'
-      ? npmCommands(folder, manifest, lock)
-      : commandsOf(manager, { version: version ?? engine, lockText });
+  const commands = commandsOf(manager, { version: version ?? engine, lockText });
   const hasWorkspaces = isWorkspaceTop(folder);
   const settings = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', '.pnpmfile.cjs'];
   const others = locks.filter((one) => one !== lock);
   return {
     ...commands,
+    ...(manager === 'npm' && !isPlainNpm && forNpm12(folder, manifest, commands.install)),
     manager,
     files:
       hasWorkspaces || needsSources(names, manifest)
@@ -86,15 +82,14 @@ const usualLocks: Readonly<Record<string, string>> = {
  * Lets npm 12 install what its predecessors do: by default, it skips install scripts, which leaves native modules
  * unbuilt, and refuses packages from Git and URLs. A project's own settings win. It also ignores npm-shrinkwrap.json.
  */
-function npmCommands(folder: Folder, manifest: JsonRecord, lock: string | undefined): Commands {
+function forNpm12(folder: Folder, manifest: JsonRecord, install: string): Partial<Packages> {
   const choosesScripts =
     Object.hasOwn(manifest, 'allowScripts') || /^\s*allow-scripts\b/m.test(folder.text('.npmrc') ?? '');
   const scripts = choosesScripts ? '' : ' dangerously-allow-all-scripts=true';
-  const copy = lock === 'npm-shrinkwrap.json' ? `cp ${lock} package-lock.json && ` : '';
+  const hasShrinkwrap = folder.names('.').includes('npm-shrinkwrap.json');
   return {
     tool: `RUN [ "$(npm -v | cut -d. -f1)" -lt 12 ] || npm config set --global allow-git=all allow-remote=all${scripts}`,
-    install: `${copy}npm ${lock === undefined ? 'install' : 'ci'} --cache /cache --no-audit --no-fund`,
-    prune: 'npm prune --omit=dev --cache /cache --no-audit --no-fund',
+    install: hasShrinkwrap ? `cp npm-shrinkwrap.json package-lock.json && ${install}` : install,
   };
 }
 
@@ -102,8 +97,14 @@ function npmCommands(folder: Folder, manifest: JsonRecord, lock: string | undefi
 function commandsOf(
   manager: string,
   { version, lockText }: { readonly version: string | undefined; readonly lockText: string | null },
-): Commands {
+): Pick<Packages, 'tool' | 'install' | 'prune'> {
   const ifLocked = (flag: string): string => (lockText === null ? '' : ` ${flag}`);
+  if (manager === 'npm')
+    return {
+      tool: '',
+      install: `npm ${lockText === null ? 'install' : 'ci'} --cache /cache --no-audit --no-fund`,
+      prune: 'npm prune --omit=dev --cache /cache --no-audit --no-fund',
+    };
   if (manager === 'pnpm') {
     const format = /^lockfileVersion: '?(\d+)/m.exec(lockText ?? '')?.[1];
     return {

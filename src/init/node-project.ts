@@ -24,8 +24,11 @@ export function nodeProjectOf(folder: Folder, options: RecipeOptions): NodeProje
   const [manifest, ofRoot] = [manifestOf(folder), manifestOf(root)];
   const needed = { ...textMapIn(manifest, 'dependencies'), ...textMapIn(manifest, 'devDependencies') };
   const scripts = textMapIn(manifest, 'scripts');
-  const packages = packagesOf(root, ofRoot);
-  const version = nodeVersionOf(root, ofRoot, options.running?.nodeMajor);
+  const { running } = options;
+  const version = nodeVersionOf(root, ofRoot, running?.nodeMajor);
+  // Another Dockerfile would replace the containers, so an application keeps its own until it gets another Node.js.
+  const isPlainNpm = running?.hasPlainNpm === true && running.nodeMajor === Number.parseInt(version, 10);
+  const packages = packagesOf(root, ofRoot, isPlainNpm);
   const run = `${packages.manager} run build`;
   // The script at the top also builds the members that this one imports.
   const ofTop = isMember && 'build' in textMapIn(ofRoot, 'scripts') ? `cd /app && ${run}` : undefined;

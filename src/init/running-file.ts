@@ -26,6 +26,8 @@ export type RunningFile = Guesses & {
   readonly renewsBases: boolean;
   /** The major version of Node.js that builds it, if any does. */
   readonly nodeMajor: number | undefined;
+  /** Whether it installs with npm, and lacks the settings for npm 12. */
+  readonly hasPlainNpm: boolean;
   /** Whether its commands replace the image's ENTRYPOINT; undefined if it has none. */
   readonly replacesEntrypoint: boolean | undefined;
   /** null: the project has its own. */
@@ -57,6 +59,7 @@ export function readRunningFile(text: string): RunningFile {
     edition: keepDataKey in web ? newestEdition : firstEdition,
     renewsBases: recordIn(web, 'build')?.[renewBasesKey] === true,
     nodeMajor: Number(/^FROM node:(\d+)/m.exec(dockerfile ?? '')?.[1]) || undefined,
+    hasPlainNpm: /^(?![^]*allow-git=all)[^]*\bnpm (?:ci|install) --cache/.test(dockerfile ?? ''),
     replacesEntrypoint: commanded && 'entrypoint' in commanded,
     dockerfile,
     inputs: start === undefined || port === undefined ? null : { start, port },

@@ -117,3 +117,11 @@ test('an invalid pyproject.toml is named with its line', () => {
   };
   expect(() => generated(files)).toThrow(/^pyproject\.toml:2:5: /);
 });
+
+test('an application gets the settings for npm 12 with another Node.js, and then keeps them', () => {
+  const next = (version, former) =>
+    generated(onNode(version), { running: readRunningFile(former) }).compose;
+  const former = generated(onNode('22')).compose.replace(/^.*allow-git.*\n/gm, '');
+  expect(next('22', former)).toBe(former);
+  expect(next('24', next('24', former))).toContain('allow-git=all');
+});

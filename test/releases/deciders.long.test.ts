@@ -32,6 +32,8 @@ beforeAll(async () => {
     tagOf: (pattern, tags) => sixTags.chooseTag(pattern, tags).newest,
     generate: (top) => six.generate(top, forRun),
   };
+  const seven = await load('4316e418', 'init/generate.ts');
+  released['0.7.0'] = { generate: (top) => seven.generate(top, forRun) };
   released['0.6.0 after 0.5.0'] = {
     generate: (top) => six.generate(top, { ...forRun, isFormer: true }),
   };
@@ -146,7 +148,7 @@ const unlessRefused = (make) => {
   }
 };
 
-test.for(['0.5.0', '0.6.0', '0.6.0 after 0.5.0'])(
+test.for(['0.5.0', '0.6.0', '0.6.0 after 0.5.0', '0.7.0'])(
   'what %s has generated stays through two pushes',
   { timeout: 300_000 },
   (version) => {
