@@ -30,7 +30,7 @@ export type Engines = {
 export const clientVersions = { docker: 'docker-cli=29.5.2', compose: 'docker-compose=2.40.1' };
 
 /** For Go's programs: no threads that spin while they look for work, and fewer collections. */
-const thrifty = { GOMAXPROCS: '1', GOGC: '800' };
+export const thrifty = { GOMAXPROCS: '1', GOGC: '800' };
 
 /** `opened` ends the daemons. */
 export async function prepareEngines(opened: AsyncDisposableStack): Promise<Engines> {

@@ -19,24 +19,30 @@ export function recorder(
 ): (steps: readonly Step[]) => Promise<Outcome[]> {
   let docker: Promise<Engine> | undefined;
   let queue: Promise<unknown> = Promise.resolve();
-  mkdirSync(dir, { recursive: true });
-  return (steps) => {
-    const key = createHash('sha256').update(JSON.stringify([clientVersions, files, steps]));
-    const file = join(dir, `${key.digest('hex').slice(0, 32)}.json.gz`);
-    if (existsSync(file)) return Promise.resolve(JSON.parse(gunzipSync(readFileSync(file)).toString()));
-    // One sequence at a time, because `prune` concerns the whole daemon.
-    const recorded = queue.then(async () => {
-      const outcomes = await undisturbed(
-        async () => record(await (docker ??= startDocker()), steps),
-        (all) => all.every((one) => one.code !== 137),
+  return (steps) =>
+    recorded([clientVersions, files, steps], () => {
+      // One sequence at a time, because `prune` concerns the whole daemon.
+      const outcomes = queue.then(() =>
+        undisturbed(
+          async () => record(await (docker ??= startDocker()), steps),
+          (all) => all.every((one) => one.code !== 137),
+        ),
       );
-      writeFileSync(`${file}.new`, gzipSync(JSON.stringify(outcomes)));
-      renameSync(`${file}.new`, file);
+      queue = outcomes;
       return outcomes;
     });
-    queue = recorded;
-    return recorded;
-  };
+}
+
+/** Returns what `make` has once returned for this key. */
+export async function recorded<T>(key: unknown, make: () => Promise<T>): Promise<T> {
+  const hash = createHash('sha256').update(JSON.stringify(key)).digest('hex');
+  const file = join(dir, `${hash.slice(0, 32)}.json.gz`);
+  if (existsSync(file)) return JSON.parse(gunzipSync(readFileSync(file)).toString());
+  const made = await make();
+  mkdirSync(dir, { recursive: true });
+  writeFileSync(`${file}.new`, gzipSync(JSON.stringify(made)));
+  renameSync(`${file}.new`, file);
+  return made;
 }
 
 async function record(docker: Engine, steps: readonly Step[]): Promise<Outcome[]> {

@@ -115,6 +115,6 @@ function composeStep(random: Random): Step {
   ])}`;
 }
 
-function pick<T>(random: Random, choices: readonly T[]): T {
+export function pick<T>(random: Random, choices: readonly T[]): T {
   return choices[randomBelow(random, choices.length)] as T;
 }

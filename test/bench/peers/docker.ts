@@ -19,7 +19,7 @@ export async function startDocker(options: {
   /** More flags and variables for dockerd. */
   readonly flags?: string;
   readonly env?: NodeJS.ProcessEnv;
-}): Promise<Side> {
+}): Promise<Side & { readonly enter: (folder: string) => readonly string[] }> {
   const { dir, name, share, enterArgv, env } = await preparePeers();
   const group = makeCpuGroup('docker');
   const daemon = spawn(
@@ -75,6 +75,7 @@ export async function startDocker(options: {
     return {
       name: `Docker Compose ${stdout.trim()}`,
       folder: (folder) => join(share, folder),
+      enter: (folder) => enter(`/share/${name}/${folder}`),
       compose: (folder, args) =>
         spend(group, [...enter(`/share/${name}/${folder}`), 'docker', 'compose', ...args], {}),
       command: (folder, args) =>

@@ -21,7 +21,6 @@ import { leaks, settled, takeTraces } from '../leak-check.ts';
 export type { Ran } from '../../run-process.ts';
 
 export const home: string = join(import.meta.dirname, '..', '..', '..');
-const flotilla = join(home, 'bin', 'flotilla');
 
 /**
  * A separate Flotilla: its data, sockets, control groups and kernel names don't conflict with others on this
@@ -54,7 +53,11 @@ export type World = {
 /** Each world of a test file gets another pool of addresses. */
 let worldsMade = 0;
 
-export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
+/** `flotilla`: the command, which also starts the daemon. */
+export async function makeWorld({
+  logLevel = 'debug',
+  flotilla = join(home, 'bin', 'flotilla'),
+} = {}): Promise<World> {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-world-'));
   const rootDir = join(dir, 'root');
   daemonLogs.set(basename(dir), () => join(rootDir, 'daemon.log'));

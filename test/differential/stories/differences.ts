@@ -1,0 +1,65 @@
+import type { Outcome } from './reference.ts';
+import type { Container, Scene } from './scene.ts';
+import { containersOf, type Finding, servicesIn, type Turn } from './turn.ts';
+
+export type Difference = Finding & { readonly docker: string; readonly ours: string };
+
+const pairs = (values: object): string =>
+  Object.entries(values)
+    .map((one) => one.join('='))
+    .join(' ');
+
+/** What is compared of each container. Of a service, only the first aspect that differs is reported. */
+const aspects: Readonly<Record<string, (one: Container, before: Scene) => string>> = {
+  state: (one) => one.state,
+  variables: (one) => pairs(one.variables),
+  files: (one) => pairs(one.files),
+  data: (one) => pairs(one.data),
+  networks: (one) => (one.state === 'serving' ? one.networks.join() : ''),
+  identity: (one, before) => {
+    const former = before.containers.find(({ id }) => id === one.id);
+    // Swarm replaces a task where Flotilla starts its container again.
+    if (former === undefined || (one.isTask && former.startedAt !== one.startedAt)) return 'new';
+    return former.startedAt === one.startedAt || one.state === 'crashing' ? 'kept' : 'started again';
+  },
+};
+
+export function differencesOf({ step, docker, ours }: Turn): Difference[] {
+  const exitOf = ({ code }: Outcome): string => (code === 0 ? '0' : 'an error');
+  const isInterrupted = /^(?:\^C|interrupt )/.test(step);
+  const all = [
+    ...(isInterrupted ? [] : differing('exit', '', exitOf(docker), exitOf(ours))),
+    ...differing('volumes', '', docker.after.volumes.join(), ours.after.volumes.join()),
+  ];
+  for (const service of servicesIn(docker.after, ours.after))
+    all.push(
+      ...Object.entries(aspects)
+        .flatMap(([aspect, show]) => {
+          const of = ({ before, after }: Outcome): string =>
+            containersOf(after, service)
+              .map((one) => show(one, before))
+              .sort()
+              .join(' + ');
+          return differing(aspect, service, of(docker), of(ours));
+        })
+        .slice(0, 1),
+    );
+  return all;
+}
+
+/** Whether both engines had the same containers before the step, so that they should agree after it. */
+export function beganAlike({ docker, ours }: Turn): boolean {
+  return servicesIn(docker.before, ours.before).every((service) => {
+    const of = ({ before }: Outcome): string =>
+      containersOf(before, service)
+        .map((one) => [one.state, pairs(one.variables), one.files['/src/version'], one.networks].join())
+        .sort()
+        .join();
+    return of(docker) === of(ours);
+  });
+}
+
+function differing(aspect: string, service: string, docker: string, ours: string): Difference[] {
+  const text = `Docker has ${docker || 'nothing'}, Flotilla has ${ours || 'nothing'}`;
+  return docker === ours ? [] : [{ aspect, service, docker, ours, text }];
+}

@@ -1,0 +1,271 @@
+import { type Random, randomBelow } from '../../../src/base/random.ts';
+import { pick, type Step } from '../steps.ts';
+import { checkoutOf, isBroken, type Workspace } from './workspace.ts';
+
+export type Kind = 'compose' | 'swarm';
+export type Drawing = { readonly random: Random; readonly kind: Kind; readonly workspace: Workspace };
+
+/** A service only depends on those before it, so there is no cycle. */
+export const serviceNames = ['db', 'init', 'cache', 'api', 'web', 'worker'];
+export const ports = [8081, 8082, 8083];
+
+export function chance(random: Random, percent: number): boolean {
+  return randomBelow(random, 100) < percent;
+}
+
+export function servicesOf({ workspace }: Drawing): string[] {
+  return Object.keys(checkoutOf(workspace).model.services);
+}
+
+/** A key of a service, the percentage of new services that have it, and its values. */
+type Key = readonly [path: string, percent: number, values: readonly string[]];
+
+/** From the Compose Specification. Swarm refuses or ignores the keys that only Compose has here. */
+function keysOf({ kind, workspace }: Drawing, name: string): Key[] {
+  const { services } = checkoutOf(workspace).model;
+  const earlier = serviceNames.slice(0, serviceNames.indexOf(name)).filter((one) => one in services);
+  const common: Key[] = [
+    ['healthcheck', 45, ['{}']],
+    ['ports', 30, ports.map((port) => `["${port}:80"]`)],
+    ['networks', 25, ['[front]', '[back]', '[front, back]', '[default, back]']],
+    [
+      'volumes',
+      45,
+      [
+        '[data:/data]',
+        '[data:/data]',
+        '[store:/data]',
+        '["data:/data:ro"]',
+        '[/anonymous]',
+        '[./bind:/bind]',
+        '["./file.txt:/file:ro"]',
+        '[{type: tmpfs, target: /scratch}]',
+        '[store:/data, /anonymous]',
+      ],
+    ],
+    ['secrets', 15, ['[token]']],
+    ['configs', 15, ['[settings]']],
+    ['env_file', 15, ['[vars.env]']],
+    ['labels', 3, ['{tier: a}', '{tier: b}']],
+    ['deploy.replicas', 12, ['2', '2', '1', '0']],
+    ['deploy.resources.limits.memory', 3, ['64M', '96M']],
+    [
+      'deploy.update_config',
+      kind === 'swarm' ? 40 : 5,
+      [
+        '{order: start-first, monitor: 1s}',
+        '{order: stop-first, monitor: 1s}',
+        '{failure_action: rollback, monitor: 2s}',
+        '{parallelism: 2, monitor: 1s}',
+      ],
+    ],
+  ];
+  if (kind === 'swarm')
+    return [
+      ...common,
+      ['ports', 8, ports.map((port) => `[{target: 80, published: ${port}, mode: host}]`)],
+      ['deploy.mode', 8, ['global']],
+      [
+        'deploy.restart_policy',
+        30,
+        ['{delay: 1s}', '{condition: on-failure, delay: 1s}', '{condition: none}'],
+      ],
+      ['deploy.labels', 3, ['{tier: a}', '{tier: b}']],
+      ['build', 12, ['./src']],
+      ['depends_on', 25, earlier.map((one) => `[${one}]`)],
+    ];
+  const conditionOf = ({ environment, healthcheck }: any): string =>
+    environment?.JOB ? 'completed_successfully' : healthcheck ? 'healthy' : 'started';
+  const dependencies = earlier.flatMap((one) =>
+    ['', '', ', restart: true', ', required: false'].map(
+      (more) => `{${one}: {condition: service_${conditionOf(services[one])}${more}}}`,
+    ),
+  );
+  const lasting = earlier.filter((one) => one !== 'init');
+  return [
+    ...common,
+    [
+      'restart',
+      name === 'init' ? 0 : 75,
+      name === 'init' ? ['"no"'] : ['always', 'unless-stopped', 'unless-stopped', 'on-failure:1'],
+    ],
+    ['depends_on', 65, dependencies],
+    ['profiles', 10, ['[tools]']],
+    ['environment.DOTENV', 10, ['"${DOTENV}"']],
+    ['container_name', 5, ['one', 'two']],
+    ['pull_policy', 5, 'build' in services[name] ? ['build'] : ['always']],
+    ['network_mode', 4, lasting.map((one) => `service:${one}`)],
+    ['volumes_from', 3, lasting.map((one) => `[${one}]`)],
+    [
+      'develop.watch',
+      70,
+      'build' in services[name]
+        ? [
+            '[{action: rebuild, path: ./src}]',
+            '[{action: sync, path: ./src, target: /src}]',
+            '[{action: sync+restart, path: ./src, target: /src}]',
+          ]
+        : [],
+    ],
+  ];
+}
+
+/** Keys that a valid service doesn't have together. */
+const exclusive = [
+  ['network_mode', 'networks'],
+  ['network_mode', 'ports'],
+  ['deploy.replicas', 'container_name'],
+  ['deploy.replicas', 'deploy.mode'],
+];
+
+function valueAt({ workspace }: Drawing, name: string, path: string): unknown {
+  return path.split('.').reduce((one, key) => one?.[key], checkoutOf(workspace).model.services[name]);
+}
+
+/** The values that suit the other keys. Docker Compose can't give one port to two replicas. */
+function suitable(drawing: Drawing, name: string, [path, , values]: Key): readonly string[] {
+  const pairs = drawing.kind === 'compose' ? [...exclusive, ['deploy.replicas', 'ports']] : exclusive;
+  const rivals = pairs
+    .filter((pair) => pair.includes(path))
+    .flat()
+    .filter((one) => one !== path);
+  if (rivals.some((one) => valueAt(drawing, name, one) !== undefined)) return [];
+  if (name === 'init' && /^(?:healthcheck|ports|deploy\.replicas)$/.test(path)) return [];
+  const taken = JSON.stringify(servicesOf(drawing).map((one) => valueAt(drawing, one, path)));
+  const unique = /^(?:ports|container_name)$/.test(path) ? /808\d|one|two/ : /^$/;
+  return values.filter((one) => !taken.includes(unique.exec(one)?.[0] ?? '\n'));
+}
+
+/** `now` returns the drawing after the steps so far. */
+export function* newService(now: () => Drawing, name: string): Generator<Step> {
+  const { random, kind } = now();
+  const source =
+    kind === 'compose' && chance(random, 30)
+      ? 'build: ./src'
+      : `image: ${pick(random, ['1', '1', 'latest'])}`;
+  const once = kind === 'swarm' ? ', deploy: {restart_policy: {condition: on-failure}}' : '';
+  yield `set ${name} {${source}${name === 'init' ? `, environment: {JOB: 1}${once}` : ''}}`;
+  for (const key of keysOf(now(), name)) {
+    const values = suitable(now(), name, key);
+    if (values.length > 0 && chance(random, key[1]))
+      yield `set ${name}.${key[0]} ${pick(random, values)}`;
+  }
+}
+
+/** One change of the files, or of the registry. `version` is new in this story. */
+export function* edit(now: () => Drawing, version: number): Generator<Step> {
+  const drawing = now();
+  const { random } = drawing;
+  const names = servicesOf(drawing);
+  const name = pick(random, names);
+  const free = serviceNames.filter((one) => !names.includes(one) && one !== 'init');
+  const roll = randomBelow(random, 100);
+  if (roll < 15) yield `set ${name}.environment.VERSION ${version}`;
+  else if (roll < 40) yield* pick(random, newContents(drawing, version));
+  else if (roll < 58) yield* breakage(drawing, name, version);
+  else if (roll < 64) yield* handOver(drawing, name);
+  else if (roll < 68 && free.length > 0) yield* newService(now, pick(random, free));
+  else if (roll < 73 && free.length > 0 && name !== 'init') yield `move ${name} ${pick(random, free)}`;
+  else if (roll < 77 && names.length > 2) yield `unset ${name}`;
+  else if (roll < 85) yield declaration(drawing);
+  else {
+    const key = pick(random, keysOf(drawing, name));
+    const values = suitable(drawing, name, key);
+    const isSet = valueAt(drawing, name, key[0]) !== undefined;
+    if (values.length === 0 || (isSet && chance(random, 40))) yield `unset ${name}.${key[0]}`;
+    else yield `set ${name}.${key[0]} ${pick(random, values)}`;
+  }
+}
+
+/** New versions of what the services use. */
+function newContents(drawing: Drawing, version: number): Step[][] {
+  const text = JSON.stringify(checkoutOf(drawing.workspace).model.services);
+  const name = pick(drawing.random, servicesOf(drawing));
+  // In Swarm, new content needs a new name.
+  const renamed = (path: string): Step[] =>
+    drawing.kind === 'swarm' ? [`declare ${path}.name v${version}-${path.replace(/.*\./, '')}`] : [];
+  const byUse: Record<string, Step[]> = {
+    './src': [`write src/version ${version}`],
+    './bind': [`write bind/version ${version}`],
+    './file': [`write file.txt ${version}`],
+    token: [`write token.txt ${version}`, ...renamed('secrets.token')],
+    settings: [`write settings.txt ${version}`, ...renamed('configs.settings')],
+    'vars.env': [`write vars.env FROM_FILE=${version}`],
+    DOTENV: [`write .env DOTENV=${version}`],
+    latest: [`tag ${version}`],
+  };
+  return [
+    ...Object.entries(byUse).flatMap(([use, steps]) => (text.includes(use) ? [steps, steps] : [])),
+    [`override ${name}.environment.EXTRA ${version}`],
+    [
+      valueAt(drawing, name, 'image') === undefined
+        ? `set ${name}.build {context: ./src, args: {BUILT: ${version}}}`
+        : `set ${name}.image 2`,
+    ],
+  ];
+}
+
+/** A version that fails, often in a release that changes the other services too. */
+function* breakage(drawing: Drawing, name: string, version: number): Generator<Step> {
+  const { random } = drawing;
+  const how =
+    valueAt(drawing, name, 'healthcheck') === undefined ? 'crash' : pick(random, ['crash', 'sick']);
+  if (chance(random, 50))
+    for (const one of servicesOf(drawing))
+      if (one !== name) yield `set ${one}.environment.VERSION ${version}`;
+  const image = valueAt(drawing, name, 'image');
+  if (chance(random, 55)) yield `set ${name}.environment.VERSION ${how}`;
+  else if (image === undefined) yield `write src/version ${pick(random, [how, 'unbuildable'])}`;
+  else yield image === 'latest' ? `tag ${how}` : `set ${name}.image ${pick(random, [how, 'missing'])}`;
+}
+
+/** Mends all that `breakage` has done. */
+export function* repair({ workspace }: Drawing, version: number): Generator<Step> {
+  const { model, files } = checkoutOf(workspace);
+  if (isBroken(workspace.tag)) yield `tag ${version}`;
+  if (isBroken(files['src/version'])) yield `write src/version ${version}`;
+  for (const [name, { image, environment }] of Object.entries<any>(model.services)) {
+    if (isBroken(`${image}`)) yield `set ${name}.image 1`;
+    if (isBroken(`${environment?.VERSION}`)) yield `set ${name}.environment.VERSION ${version}`;
+  }
+}
+
+/** Two services exchange what only one container can have. */
+function* handOver(drawing: Drawing, name: string): Generator<Step> {
+  const owned = servicesOf(drawing).flatMap((one) =>
+    ['ports', 'container_name', 'volumes']
+      .filter((key) => one !== name && valueAt(drawing, one, key) !== undefined)
+      .map((key) => [one, key]),
+  );
+  if (owned.length === 0) return;
+  const [other, key] = pick(drawing.random, owned);
+  for (const [to, from] of [
+    [other, name],
+    [name, other],
+  ]) {
+    const value = valueAt(drawing, from, key);
+    yield value === undefined ? `unset ${to}.${key}` : `set ${to}.${key} ${JSON.stringify(value)}`;
+  }
+}
+
+function declaration({ random, workspace }: Drawing): Step {
+  const text = JSON.stringify(checkoutOf(workspace).model.services);
+  const all = [
+    ...['front', 'back'].flatMap((name, index) =>
+      [
+        '{name: shared}',
+        '{internal: true}',
+        '{labels: {tier: a}}',
+        '{attachable: true}',
+        `{ipam: {config: [{subnet: 10.5${index}.0.0/24}]}}`,
+      ].map((value) => `networks.${name} ${value}`),
+    ),
+    ...['data', 'store'].flatMap((name) =>
+      ['{name: shared}', '{name: app_data, external: true}', '{labels: {tier: a}}'].map(
+        (value) => `volumes.${name} ${value}`,
+      ),
+    ),
+  ];
+  const used = all.filter((one) => text.includes(`"${/\.(\w+)/.exec(one)?.[1]}`));
+  return `declare ${pick(random, used.length > 0 ? used : all)}`;
+}

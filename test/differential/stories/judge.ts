@@ -1,0 +1,130 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Step } from '../steps.ts';
+import { beganAlike, differencesOf } from './differences.ts';
+import { intended } from './intended.ts';
+import { violationsOf } from './laws.ts';
+import { Player } from './player.ts';
+import type { Reference } from './reference.ts';
+import { answerOn } from './scene.ts';
+import type { Stage } from './stages.ts';
+import { type Finding, serves, type Turn, verbOf } from './turn.ts';
+
+export type Failure = Finding & { readonly turn: Turn };
+
+export type Verdict = {
+  readonly failures: readonly Failure[];
+  readonly turns: readonly Turn[];
+  /** How many of the turns were compared with Docker. Only the laws have judged the others. */
+  readonly compared: number;
+};
+
+/** How long nothing must change before a finding counts, and before a scene counts that only differs from Docker's. */
+const quietMs = { finding: 4000, difference: 800 };
+const settleMs = 20_000;
+
+/** Plays a story on Flotilla, and judges each step. */
+export async function judge(
+  stage: Stage,
+  steps: readonly Step[],
+  reference: Reference,
+): Promise<Verdict> {
+  const player = await Player.on(stage);
+  const failures: Failure[] = [];
+  const turns: Turn[] = [];
+  let before = await player.look();
+  for (const [index, step] of steps.entries()) {
+    const result = await player.play(step);
+    const docker = reference[index];
+    if (result === null || docker === null) continue;
+    const look = async (): Promise<Turn> => ({
+      step,
+      earlier: steps.slice(0, index),
+      workspace: player.workspace,
+      docker,
+      ours: { ...result, before, after: await player.look() },
+    });
+    const { turn, findings } = await settled(look, async (one) =>
+      [...unexplained(one, turns), ...violationsOf(one), ...(await silentPorts(one))].filter(
+        (found) => !failures.some((known) => isSame(found, known)),
+      ),
+    );
+    failures.push(...findings.map((one) => ({ ...one, turn })));
+    turns.push(turn);
+    before = await player.endStep(turn.ours.after, index);
+  }
+  await player.interrupt();
+  return { failures, turns, compared: turns.filter(isComparable).length };
+}
+
+/** The same for one fault in different stories. */
+export function kindOf({ aspect, turn }: Failure): string {
+  return `${verbOf(turn.step)}: ${aspect}`;
+}
+
+function isSame(one: Finding, other: Finding): boolean {
+  return one.service === other.service && one.text === other.text && one.aspect !== 'exit';
+}
+
+/** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
+function isComparable(turn: Turn): boolean {
+  const isOnStack =
+    turn.step.startsWith('compose ') && turn.earlier.some((one) => one.startsWith('stack '));
+  return beganAlike(turn) && !isOnStack && !/^(?:reboot|interrupt )/.test(turn.step);
+}
+
+function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
+  if (!isComparable(turn)) return [];
+  // Once the engines have parted, their volumes may have other marks for good.
+  const hasParted = former.some((one) =>
+    differencesOf(one).some(({ aspect }) => /^(?:state|volumes|data)$/.test(aspect)),
+  );
+  return differencesOf(turn).filter(
+    (one) =>
+      !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
+      !intended.some(({ explains }) => explains(one, turn)),
+  );
+}
+
+/** The ports that Docker publishes, and on which the same service of Flotilla doesn't answer. */
+async function silentPorts(turn: Turn): Promise<Finding[]> {
+  const isAlike =
+    beganAlike(turn) &&
+    turn.ours.code === 0 &&
+    differencesOf(turn).every((one) => one.aspect === 'identity');
+  const own = turn.ours.after.containers.flatMap(({ ports, service, state }) =>
+    state === 'serving' ? ports.map((port) => [port, service]) : [],
+  );
+  const findings: Finding[] = [];
+  for (const [port, service] of Object.entries<string>({
+    ...Object.fromEntries(own),
+    ...(isAlike ? turn.docker.ports : {}),
+  })) {
+    const answer = await answerOn(port);
+    if (serves(turn.ours.after, service) && answer !== service.replace(/^[^_]+_|\/run$/g, ''))
+      findings.push({ aspect: 'port', service, text: `${answer || 'nothing'} answers on ${port}` });
+  }
+  return findings;
+}
+
+/** Looks until Flotilla has Docker's result, or has come to rest with another one. */
+async function settled(
+  look: () => Promise<Turn>,
+  findingsOf: (turn: Turn) => Promise<Finding[]>,
+): Promise<{ turn: Turn; findings: Finding[] }> {
+  const beganMs = performance.now();
+  let [changedMs, last] = [beganMs, ''];
+  for (; ; await setTimeout(200)) {
+    const turn = await look();
+    const findings = await findingsOf(turn);
+    const { containers } = turn.ours.after;
+    const now = JSON.stringify(containers.map((one) => [one.id, one.state === 'serving']));
+    const isStarting = containers.some((one) => one.state === 'starting');
+    if (now !== last) [changedMs, last] = [performance.now(), now];
+    const isAlike =
+      differencesOf(turn).length === 0 && !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
+    const neededMs =
+      findings.length > 0 || isStarting ? quietMs.finding : isAlike ? 0 : quietMs.difference;
+    if (performance.now() >= Math.min(changedMs + neededMs, beganMs + settleMs))
+      return { turn, findings };
+  }
+}

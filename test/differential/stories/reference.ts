@@ -1,0 +1,113 @@
+import { setTimeout } from 'node:timers/promises';
+import type { DockerClient } from '../../docker/client.ts';
+import type { Step } from '../steps.ts';
+import type { Kind } from './edits.ts';
+import { Player, type Result } from './player.ts';
+import type { Scene } from './scene.ts';
+import type { Stage } from './stages.ts';
+
+/** What a step has done on one engine. */
+export type Outcome = Result & { readonly before: Scene; readonly after: Scene };
+
+/** Docker's outcome of each step, or null for a plain edit. `ports` has the service behind each published port. */
+export type Reference = readonly (
+  | (Outcome & { readonly ports: Readonly<Record<string, string>> })
+  | null
+)[];
+
+const restMs = 20_000;
+
+export async function playOnDocker(
+  stage: Stage,
+  kind: Kind,
+  steps: readonly Step[],
+): Promise<Reference> {
+  const player = await Player.on(stage);
+  const outcomes: Reference[number][] = [];
+  let before = await player.look();
+  for (const [index, step] of steps.entries()) {
+    const result = await player.play(step);
+    if (result === null) {
+      outcomes.push(null);
+      continue;
+    }
+    const removed = result.code === 0 ? /^stack rm (\w+)/.exec(step)?.[1] : undefined;
+    const after = await sceneAtRest(
+      player,
+      async () =>
+        kind === 'compose' ||
+        ((await isSwarmAtRest(stage.api)) && !(await hasNetworks(stage.api, removed))),
+    );
+    const ofContainers = after.containers.flatMap(({ ports, service, state }) =>
+      state === 'serving' ? ports.map((port) => [port, service]) : [],
+    );
+    const ports = Object.fromEntries([
+      ...ofContainers,
+      ...(kind === 'swarm' ? await ingressPorts(stage.api, after) : []),
+    ]);
+    outcomes.push({ ...result, before, after, ports });
+    before = await player.endStep(after, index);
+  }
+  await player.interrupt();
+  return outcomes;
+}
+
+/** Waits for two looks in a row at which nothing is about to change by itself. */
+async function sceneAtRest(
+  player: Player,
+  isEngineAtRest: () => Promise<boolean> | boolean,
+): Promise<Scene> {
+  const deadlineMs = performance.now() + restMs;
+  for (let calm = 0; ; await setTimeout(150)) {
+    const scene = await player.look();
+    const isStarting = scene.containers.some((one) => one.state === 'starting' && !one.isTask);
+    calm = !isStarting && (await isEngineAtRest()) ? calm + 1 : 0;
+    if (calm === 2 || performance.now() > deadlineMs) return scene;
+  }
+}
+
+/** Each service has its tasks, or has shown that it can't get them. */
+async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
+  const [services, tasks, running] = await Promise.all(
+    ['/services', '/tasks', '/containers/json'].map((path) => ok('GET', path)),
+  );
+  const isWanted = (task: any): boolean =>
+    task.DesiredState === 'running' || task.DesiredState === 'ready';
+  const isLeaving = ({ Labels }: any): boolean =>
+    'com.docker.swarm.task.id' in Labels &&
+    !tasks.some((task) => task.ID === Labels['com.docker.swarm.task.id'] && isWanted(task));
+  const isSettled = ({ ID, UpdateStatus }: any): boolean => {
+    if (/^(?:updating|rollback_started)$/.test(UpdateStatus?.State)) return false;
+    const own = tasks.filter((task) => task.ServiceID === ID);
+    const hasFailed = (task: any): boolean =>
+      own.some(
+        ({ Spec: tried, Status }) =>
+          JSON.stringify(tried) === JSON.stringify(task.Spec) &&
+          (/exit \(3\)|unhealthy|No such image|failed to resolve/.test(Status.Err) ||
+            Status.State === 'rejected' ||
+            Status.State === 'complete'),
+      );
+    return own.filter(isWanted).every((task) => {
+      const { State, Err, ContainerStatus } = task.Status;
+      const runs = State === 'running' && running.some((one) => one.Id === ContainerStatus.ContainerID);
+      return runs || hasFailed(task) || (State === 'pending' && Err !== undefined);
+    });
+  };
+  return !running.some(isLeaving) && services.every(isSettled);
+}
+
+/** The networks of a removed stack stay for a moment, in which its next deployment fails. */
+async function hasNetworks({ ok }: DockerClient, stack: string | undefined): Promise<boolean> {
+  return (
+    stack !== undefined &&
+    (await ok('GET', '/networks')).some((one) => one.Labels?.['com.docker.stack.namespace'] === stack)
+  );
+}
+
+async function ingressPorts({ ok }: DockerClient, { containers }: Scene): Promise<string[][]> {
+  return (await ok('GET', '/services'))
+    .filter(({ Spec }) => containers.some((one) => one.service === Spec.Name && one.state === 'serving'))
+    .flatMap(({ Spec, Endpoint }) =>
+      (Endpoint.Ports ?? []).map((one) => [String(one.PublishedPort), Spec.Name]),
+    );
+}

@@ -1,0 +1,53 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect, type Server } from 'node:net';
+import { pipeline } from 'node:stream';
+import { gunzipSync } from 'node:zlib';
+import { layerOf } from '../../bench/pair.ts';
+import { addImage, startFakeRegistry } from '../../fakes/registry.ts';
+
+const port = 5999;
+/** Its tags are `1`, `2`, `crash`, `sick`, and `latest`, which a story moves. */
+export const repository = `127.0.0.1:${port}/app`;
+
+/** What each container runs. It crashes or stays unhealthy if its variables, its image or its source say so. */
+const program = `rm -f /tmp/well
+echo "$NAME" >/tmp/index.html
+case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in *crash*) exit 3;; *sick*) ;; *) : >/tmp/well;; esac
+[ -z "$JOB" ] || exit 0
+exec httpd -f -h /tmp`;
+
+export type Registry = { readonly moveTag: (version: string) => void };
+
+/** `network`: the prefix of commands that run in the network of the engine. */
+export async function startRegistry(
+  opened: AsyncDisposableStack,
+  network: readonly string[],
+): Promise<Registry> {
+  const registry = opened.adopt(await startFakeRegistry(), (one) => one.close());
+  const packed = await layerOf();
+  const layer = gunzipSync(packed);
+  const add = (tag: string, version: string): void => {
+    const Env = ['PATH=/usr/sbin:/usr/bin:/sbin:/bin', `IMAGE=${version}`];
+    const config = { Cmd: ['sh', '-c', program], Env, StopSignal: 'SIGKILL' };
+    addImage(registry, 'app', tag, [layer], { config, pack: () => packed });
+  };
+  for (const tag of ['1', '2', 'crash', 'sick']) add(tag, tag);
+  const server = opened.adopt(await listenIn(network), (one) => void one.close());
+  server.on('connection', (client) => {
+    const upstream = connect(Number(new URL(registry.url).port), '127.0.0.1');
+    pipeline(client.unref(), upstream.unref(), client, () => undefined);
+  });
+  return { moveTag: (version) => add('latest', version) };
+}
+
+/** A process in that network opens the port, and hands it over. */
+async function listenIn(network: readonly string[]): Promise<Server> {
+  const script = `const server = net.createServer().listen(${port}, '127.0.0.1', () => process.send('', server))`;
+  const [file, ...args] = [...network, process.execPath, '-e', script];
+  const child = spawn(file, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
+  const [, server] = await once(child, 'message');
+  child.kill();
+  await once(child, 'exit');
+  return server;
+}

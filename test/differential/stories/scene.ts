@@ -1,0 +1,130 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { get } from 'node:http';
+import { text } from 'node:stream/consumers';
+import type { DockerClient } from '../../docker/client.ts';
+import { readOfProcess } from '../../processes.ts';
+
+export type Container = {
+  readonly id: string;
+  readonly name: string;
+  /** `app_web`, as in Swarm, or `app_web/run` for a container of `compose run`. */
+  readonly service: string;
+  readonly isTask: boolean;
+  readonly state:
+    | 'created'
+    | 'starting'
+    | 'serving'
+    | 'unhealthy'
+    | 'crashing'
+    | 'paused'
+    | 'completed'
+    | 'stopped';
+  readonly pid: number;
+  readonly startedAt: string;
+  readonly policy: string;
+  /** The variables that show a version. `IMAGE` and `BUILT` come from the image. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** What a running container reads in its files, and the marks in its volumes, by path. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly data: Readonly<Record<string, string>>;
+  readonly networks: readonly string[];
+  readonly ports: readonly string[];
+};
+
+/** The state of an engine. */
+export type Scene = {
+  readonly containers: readonly Container[];
+  /** Without the anonymous ones. */
+  readonly volumes: readonly string[];
+};
+
+const shownFiles = ['/src/version', '/bind/version', '/file', '/run/secrets/token', '/settings'];
+const dataDirs = ['/data', '/anonymous', '/scratch'];
+
+/** Reads through /proc what the containers see, which costs far less than `exec`. */
+export async function sceneOf({ ok, send }: DockerClient): Promise<Scene> {
+  const containers: Container[] = [];
+  for (const { Id } of await ok('GET', '/containers/json?all=1')) {
+    const { status, json } = await send('GET', `/containers/${Id}/json`);
+    if (status === 200) containers.push(containerOf(json));
+  }
+  const volumes: string[] = ((await ok('GET', '/volumes')).Volumes ?? []).map((one) => one.Name);
+  return {
+    containers: containers.sort((one, other) => one.name.localeCompare(other.name)),
+    volumes: volumes.filter((one) => !/^[\da-f]{64}$/.test(one)).sort(),
+  };
+}
+
+function containerOf(inspected: any): Container {
+  const { Id, Name, Config, State, HostConfig, NetworkSettings } = inspected;
+  const label = (name: string): string | undefined => Config.Labels?.[`com.docker.${name}`];
+  const isOneOff = label('compose.oneoff') === 'True';
+  const ofCompose = `${label('compose.project')}_${label('compose.service')}`;
+  const pid = State.Status === 'running' || State.Status === 'paused' ? State.Pid : 0;
+  const read = (path: string): string => readOfProcess(pid, `root${path}`).trim();
+  const variables: string[] = pid === 0 ? Config.Env : readOfProcess(pid, 'environ').split('\0');
+  const dirs = pid === 0 ? [] : dataDirs.filter((dir) => existsSync(`/proc/${pid}/root${dir}`));
+  return {
+    id: Id.slice(0, 12),
+    name: Name.slice(1),
+    service: isOneOff ? `${ofCompose}/run` : (label('swarm.service.name') ?? ofCompose),
+    isTask: !isOneOff && label('swarm.service.name') !== undefined,
+    state: stateOf(inspected),
+    pid,
+    startedAt: State.StartedAt,
+    policy: HostConfig.RestartPolicy?.Name ?? '',
+    variables: Object.fromEntries(
+      variables
+        .filter((one) => /^(?:VERSION|IMAGE|BUILT|FROM_FILE|DOTENV|EXTRA)=/.test(one))
+        .sort()
+        .map((one) => one.split('=')),
+    ),
+    files: Object.fromEntries(
+      (pid === 0 ? [] : shownFiles).map((path) => [path, read(path)]).filter(([, one]) => one !== ''),
+    ),
+    data: Object.fromEntries(dirs.map((dir) => [dir, read(`${dir}/mark`) || 'empty'])),
+    networks: Object.keys(NetworkSettings.Networks ?? {})
+      .filter((one) => one !== 'ingress')
+      .sort(),
+    ports: [
+      ...new Set(
+        Object.values<any>(NetworkSettings.Ports ?? {}).flatMap(
+          (all) => all?.map((one) => one.HostPort) ?? [],
+        ),
+      ),
+    ],
+  };
+}
+
+function stateOf({ State, RestartCount }: any): Container['state'] {
+  const { Status, Health, ExitCode, Pid } = State;
+  if (Status === 'created' || Status === 'paused') return Status;
+  if (Status === 'exited') return ExitCode === 0 ? 'completed' : 'stopped';
+  if (Status === 'restarting') return 'crashing';
+  if (!readOfProcess(Pid, 'cmdline').startsWith('httpd'))
+    return RestartCount > 1 ? 'crashing' : 'starting';
+  return Health?.Status === 'starting' || Health?.Status === 'unhealthy' ? Health.Status : 'serving';
+}
+
+/** Writes this mark into each volume that has none, so that later scenes show which data a container has. */
+export function markData({ containers }: Scene, mark: string): void {
+  for (const { pid, data, state } of containers)
+    for (const dir of Object.keys(data).filter((one) => state === 'serving' && data[one] === 'empty'))
+      try {
+        writeFileSync(`/proc/${pid}/root${dir}/mark`, mark, { flag: 'wx' });
+      } catch (error) {
+        // The mount is read-only, another container shares it, or the container has ended.
+        if (!/^(?:EROFS|EEXIST|ENOENT|ESRCH)$/.test(error.code)) throw error;
+      }
+}
+
+/** The name of the service that answers on this port of loopback, or ''. */
+export function answerOn(port: string): Promise<string> {
+  return new Promise<string>((resolve, reject) => {
+    const options = { host: '127.0.0.1', port, agent: false, signal: AbortSignal.timeout(1000) };
+    get(options, (response) => resolve(text(response))).on('error', reject);
+  }).then(
+    (one) => one.trim(),
+    () => '',
+  );
+}

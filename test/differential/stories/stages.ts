@@ -1,0 +1,129 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { layerOf } from '../../bench/pair.ts';
+import { startDocker } from '../../bench/peers/docker.ts';
+import { type DockerClient, dockerClient } from '../../docker/client.ts';
+import { dockerSocketOf } from '../../e2e/docker/real-client.ts';
+import { eventually, makeWorld } from '../../e2e/product/world.ts';
+import { thrifty } from '../engines.ts';
+import type { Kind } from './edits.ts';
+import { type Registry, startRegistry } from './registry.ts';
+
+/** An engine on which stories are played, with its own directories and registry. */
+export type Stage = {
+  readonly api: DockerClient;
+  readonly registry: Registry;
+  /** The path of a story's directory on this machine. */
+  readonly pathOf: (dir: string) => string;
+  /** Starts the engine's command in a process group of its own, as a shell does. */
+  readonly start: (dir: string, args: readonly string[]) => ChildProcess;
+  /** The steps that only Flotilla plays. */
+  readonly events: Readonly<Record<string, () => Promise<unknown>>>;
+  /** Removes all that a story has made. */
+  readonly clear: () => Promise<void>;
+};
+
+const clientOptions = { isValidated: false };
+
+export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Promise<Stage> {
+  const image = { name: 'busybox', layer: await layerOf() };
+  // Nothing sends traffic to Docker's containers, but Swarm needs its rules to publish a port.
+  const flags = `--ip6tables=false${kind === 'compose' ? ' --iptables=false' : ''}`;
+  const docker = opened.adopt(await startDocker({ image, flags, env: thrifty }), (one) => one.close());
+  const api = dockerClient(docker.dockerSocket, clientOptions);
+  if (kind === 'swarm')
+    await api.ok('POST', '/swarm/init', {
+      ListenAddr: '127.0.0.1:2377',
+      AdvertiseAddr: '127.0.0.1:2377',
+    });
+  const stage: Stage = {
+    api,
+    registry: await startRegistry(opened, docker.network),
+    pathOf: (dir) => docker.folder(join('story', dir)),
+    start: (dir, args) => {
+      const [file, ...rest] = [...docker.enter(join('story', dir)), 'docker', ...args];
+      return spawn(file, rest, {
+        detached: true,
+        env: { PATH: process.env['PATH'], HOME: '/root', ...thrifty },
+      });
+    },
+    events: {},
+    clear: () => removeAll(api, kind),
+  };
+  return opened.adopt(stage, (one) => one.clear());
+}
+
+/** `flotilla`: the command of a release, instead of this checkout's. */
+export async function flotillaStage(
+  opened: AsyncDisposableStack,
+  kind: Kind,
+  flotilla = join(import.meta.dirname, '../../../bin/flotilla'),
+): Promise<Stage> {
+  const world = opened.adopt(await makeWorld({ logLevel: 'info', flotilla }), (one) =>
+    one.close().then(() => undefined),
+  );
+  const api = dockerClient(dockerSocketOf(world), clientOptions);
+  if (kind === 'swarm') await world.ok(['swarm', 'init', '--advertise-addr', '127.0.0.1']);
+  const pathOf = (dir: string): string => join(world.dir, 'projects', dir);
+  const wake = (): Promise<unknown> => world.ok(['ps']);
+  const stage: Stage = {
+    api,
+    registry: await startRegistry(opened, []),
+    pathOf,
+    start: (dir, args) => spawn(flotilla, args, { detached: true, cwd: pathOf(dir), env: world.env }),
+    events: {
+      reboot: () => world.reboot().then(wake),
+      'restart-daemon': () => world.killDaemon().then(wake),
+    },
+    clear: async () => {
+      for (const { Name } of JSON.parse(
+        (await world.ok(['compose', 'ls', '--all', '--format', 'json'])).stdout,
+      ))
+        await world.run(['compose', '-p', Name, 'down', '-v', '-t', '0', '--remove-orphans'], {
+          cwd: '/',
+        });
+      await removeAll(api, kind);
+    },
+  };
+  return stage;
+}
+
+async function removeAll({ ok, send }: DockerClient, kind: Kind): Promise<void> {
+  const removeEach = async (path: string, names: readonly string[], query = ''): Promise<number> => {
+    await Promise.all(names.map((name) => send('DELETE', `/${path}/${name}${query}`)));
+    return names.length;
+  };
+  const idsOf = async (path: string): Promise<string[]> =>
+    (await ok('GET', path)).map((one) => one.ID ?? one.Id);
+  const removeOnce = async (): Promise<number> => {
+    let found = 0;
+    if (kind === 'swarm')
+      for (const path of ['services', 'secrets', 'configs'])
+        found += await removeEach(path, await idsOf(`/${path}`));
+    found += await removeEach('containers', await idsOf('/containers/json?all=1'), '?force=1&v=1');
+    found += await removeEach(
+      'volumes',
+      ((await ok('GET', '/volumes')).Volumes ?? []).map((one) => one.Name),
+    );
+    const networks = (await ok('GET', '/networks')).filter((one) =>
+      /^(?:app_|other_|shared)/.test(one.Name),
+    );
+    return (
+      found +
+      (await removeEach(
+        'networks',
+        networks.map((one) => one.Id),
+      ))
+    );
+  };
+  await eventually(removeOnce, (found) => found === 0);
+  // The image of the tag `1` stays, so that its layer isn't pulled for each story.
+  for (const { Id, RepoTags } of await ok('GET', '/images/json')) {
+    const tags: string[] = RepoTags ?? [];
+    await removeEach(
+      'images',
+      tags.length === 0 ? [Id] : tags.filter((one) => !/app:1$|busybox/.test(one)),
+      '?force=1',
+    );
+  }
+}

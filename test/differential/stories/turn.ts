@@ -1,0 +1,52 @@
+import type { Step } from '../steps.ts';
+import type { Outcome, Reference } from './reference.ts';
+import type { Container, Scene } from './scene.ts';
+import { checkoutOf, type Workspace } from './workspace.ts';
+
+/** One step on both engines, with all that is needed to judge it. */
+export type Turn = {
+  readonly step: Step;
+  readonly earlier: readonly Step[];
+  readonly workspace: Workspace;
+  readonly docker: NonNullable<Reference[number]>;
+  readonly ours: Outcome;
+};
+
+/** `aspect` is `exit`, `state`, `law 3` or the like. `service` is empty if it concerns none. */
+export type Finding = { readonly aspect: string; readonly service: string; readonly text: string };
+
+/** Swarm keeps the containers of former tasks, and replaces failing ones all the time, so only working tasks count. */
+export function containersOf({ containers }: Scene, service: string): Container[] {
+  return containers.filter(
+    (one) =>
+      one.service === service && (!one.isTask || one.state === 'serving' || one.state === 'paused'),
+  );
+}
+
+export function servicesIn(...scenes: Scene[]): string[] {
+  return [...new Set(scenes.flatMap(({ containers }) => containers.map((one) => one.service)))].sort();
+}
+
+export function serves(scene: Scene, service: string): boolean {
+  return containersOf(scene, service).some((one) => one.state === 'serving');
+}
+
+/** `compose up`, `service update`, `kill` … */
+export function verbOf(step: Step): string {
+  const plain = step.replace('--profile tools ', '');
+  return (
+    /^(?:interrupt )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
+      plain,
+    )?.[0] ?? ''
+  );
+}
+
+/** Whether a command has set the number of this service's containers, and its file has none. */
+export function wasScaled({ earlier, workspace }: Turn, service: string): boolean {
+  const name = service.replace(/^[^_]+_/, '');
+  const pattern = new RegExp(`service scale .*${service}=|--replicas \\d ${service}`);
+  return (
+    earlier.some((one) => pattern.test(one)) &&
+    checkoutOf(workspace).model.services[name]?.deploy?.replicas === undefined
+  );
+}
