@@ -56,6 +56,7 @@ import type { Planner } from './planner.ts';
 import { followProgress } from './progress.ts';
 import type { AskNodes } from './responses.ts';
 import type { ClusterStore } from './store/store.ts';
+import { refuseLostPorts } from '../cluster/decide/docker-clients/claim-at-start.ts';
 import { decideLeaveSlot, decideTakeSlot, withCopies } from '../cluster/decide/docker-clients/copies.ts';
 import { maintenanceAfterDown } from '../cluster/decide/stacks/stack-maintenance.ts';
 import { decideDownWithGuests, decideUp } from '../cluster/decide/docker-clients/take-over.ts';
@@ -331,6 +332,7 @@ function starting(view: View, decision: Decision): Decision {
   refuseGoneOwners(view, decision.changes);
   refuseStoppedOwners(view, decision.changes);
   refuseSecondServers(view, decision.changes);
+  refuseLostPorts(view, decision.changes);
   return decision;
 }
 

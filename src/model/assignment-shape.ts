@@ -271,6 +271,7 @@ const task: Shape<TaskObject> = struct<TaskObject>({
   desired: taskDesiredShape,
   isDone: flag,
   rebootedRunMs: optional(number),
+  wokenRunMs: optional(number),
   stopGraceMs: nullable(number),
   stopSignal: optional(nullable(text)),
   isDraining: optional(flag),

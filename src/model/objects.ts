@@ -376,6 +376,8 @@ export type ServiceObject = ObjectBase<'service'> & {
    * have started, so that the order applies again after a reboot.
    */
   readonly ignoredDependencies?: readonly string[];
+  /** The dependency whose update has failed while this service waited for it. The next command removes it. */
+  readonly failedDependency?: string | null;
   /** Slots whose containers keep an earlier version while `specHash` is the current one: `up --no-recreate`. */
   readonly spared?: {
     readonly specHash: string;

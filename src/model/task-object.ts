@@ -263,6 +263,8 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly isDone: boolean;
   /** The `startedMs` of the run that a reboot has ended, if it was not restarted. */
   readonly rebootedRunMs?: number;
+  /** The `startedMs` that it had when a command last asked for its start; 0 if it had never run. */
+  readonly wokenRunMs?: number;
   /** The grace period for stopping it, if a command set one. */
   readonly stopGraceMs: number | null;
   /** The signal with which a command stops or restarts it, if it named one. */

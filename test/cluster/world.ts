@@ -299,6 +299,7 @@ export class World {
     this.bootId = `${this.bootId}+`;
     const one = this.#node(node.nodeId);
     one.facts = { ...one.facts, bootId: this.bootId };
+    one.told.clear();
     this.decide((view) => decideHello(view, one.facts));
   }
 

@@ -1,5 +1,5 @@
 import type { PreparedDeployment } from '../../model/deployment.ts';
-import type { RevisionObject } from '../../model/objects.ts';
+import type { RevisionObject, ServiceObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { ManagerContext } from '../context.ts';
 import { changedSince } from '../../cluster/decide/releases/begin-release.ts';
@@ -26,7 +26,16 @@ export async function* awaitMigrations(
 /** What a failed deployment that is not atomic has left. In: the revision that worked before it. */
 export function leftOnNewVersion({ queries }: ManagerContext, before: RevisionObject): ChangeEvent[] {
   const { projectName, number, id } = before;
-  const deployed = queries.services(projectName).filter((one) => one.desired !== 'removed');
+  const tasks = queries.tasks(projectName);
+  // The former version still serves while all new containers wait.
+  const hasBegun = (service: ServiceObject): boolean =>
+    tasks.some(
+      (one) =>
+        one.serviceId === service.id && one.specHash === service.specHash && one.desired !== 'fetched',
+    );
+  const deployed = queries
+    .services(projectName)
+    .filter((one) => one.desired !== 'removed' && hasBegun(one));
   const names = changedSince(queries.view(), before).filter((name) =>
     deployed.some((one) => one.name === name),
   );

@@ -31,6 +31,7 @@ import { patch } from './draft.ts';
 import { claimsAtStart, crowdedSlots, isCurrent, isLeaving } from './facts.ts';
 import { isTemplate, templateValues } from '../lower/templates.ts';
 import { linkAliasesOf } from './link-aliases.ts';
+import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
 import { asVersionOf } from './versions.ts';
 import { poolsOf } from '../../model/address-pools.ts';
 import { networkKeysOf } from './namespaces.ts';
@@ -234,6 +235,7 @@ function allocateTasks(view: View, projectName: string, resting: Resting): Chang
       if (task.isAllocated || task.nodeId === null || isLeaving(task) || !isCurrent(task, service))
         continue;
       if (task.rollout?.isSideBySide !== true && crowded.has(task.slot)) continue;
+      if (portHoldersAwaitedBy(view, service, task).length > 0) continue;
       if ((isHeldUp ??= hasLeavingGuests(view, projectName))) continue;
       const given = allocateTask(view, {
         service: asVersionOf(service, task),

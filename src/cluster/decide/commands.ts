@@ -28,7 +28,7 @@ import { howToStop } from './stops.ts';
 import { scaled } from './versions.ts';
 import { select, withRestartedDependents } from '../../graph/selection.ts';
 import { servicesUsing, userNames } from './users.ts';
-import { ignoringOthers, wake, withoutSkipped } from './wake.ts';
+import { asStarted, wake, withoutSkipped } from './wake.ts';
 import { checkStart } from './stacks/start-checks.ts';
 import { withClaims } from './docker-clients/claim-at-start.ts';
 
@@ -97,9 +97,10 @@ function startOne(view: View, service: ServiceObject, options: StartOptions): Ch
       withClaims(view, { service, task }, options.takenPorts),
     ),
   );
-  if (service.desired === 'running' && (woken.length === 0 || options.isAlone !== true)) return woken;
-  const ignored = options.isAlone === true ? ignoringOthers(service.spec, options.services) : {};
-  return [patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...ignored }), ...woken];
+  const isAsItWas = woken.length === 0 || options.isAlone !== true;
+  if (service.desired === 'running' && isAsItWas && service.failedDependency == null) return woken;
+  const started = asStarted(service, options.isAlone === true ? options.services : null);
+  return [patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...started }), ...woken];
 }
 
 /**
@@ -123,7 +124,7 @@ export function decideRestart(
         desired: 'running',
         restartCount: nextRestartCount(service, tasksOfService(view, service.id)),
         ...howToStop(service, { ...options, stopSignal }),
-        ...ignoringOthers(service.spec, names),
+        ...asStarted(service, names),
       };
       const tasks = withoutSkipped(tasksOfService(view, service.id), options.services);
       return [patch<'service'>(service, next), ...wake(next, tasks)];

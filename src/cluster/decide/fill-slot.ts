@@ -25,6 +25,7 @@ import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { get } from '../state/view.ts';
 import { inheritedHostname } from './locations/hostnames.ts';
+import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
 import { isReady } from './updates/readiness.ts';
 
 /**
@@ -161,6 +162,8 @@ function orderFor(
   slot: FilledSlot,
   successor: TaskObject,
 ): UpdateOrder {
+  if (portHoldersAwaitedBy(view, service, successor).some((one) => slot.tasks.includes(one)))
+    return 'stop-first';
   if (
     slot.isMoving &&
     slot.outdated.some((task) => isRebalanced(view, task) && task.nodeId !== successor.nodeId)

@@ -13,9 +13,10 @@ import { asVersionOf } from './versions.ts';
 import { PortBook } from './port-book.ts';
 import { isToMove } from './relocate.ts';
 import { isHalted } from './update.ts';
-import { dependencyError, verdictOf, type Verdict } from './verdict.ts';
+import { dependencyError, verdictOf, verdictOfRestart, type Verdict } from './verdict.ts';
 import { preStartTurns } from './updates/pre-start.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
+import { mayRestartFormer, restartOf } from './updates/restarts.ts';
 import { filesAwaitedBy } from './locations/placed-files.ts';
 
 /**
@@ -35,7 +36,9 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
       continue;
     const active = activeTasksInReach(view, service, resting);
     const isWaiting = (task: TaskObject): boolean =>
-      isCurrent(task, service) && (task.desired === 'fetched' || task.desired === 'prepared');
+      isCurrent(task, service)
+        ? task.desired === 'fetched' || task.desired === 'prepared'
+        : task.desired === 'prepared' && mayRestartFormer(project, service, task);
     if (!active.some(isWaiting)) continue;
     const verdict: Verdict =
       service.desired === 'running'
@@ -45,6 +48,10 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
     const tasks = verdict.kind === 'failed' ? (project.tasks.get(name) ?? []) : active;
     const crowded = crowdedSlots(tasks);
     const inTurn = preStartTurns(service, tasks);
+    const verdictFor = (task: TaskObject): Verdict => {
+      const restart = verdict.kind === 'failed' ? restartOf(service, task) : null;
+      return restart === null ? verdict : verdictOfRestart(project, service, restart);
+    };
     for (const task of tasks.filter(isWaiting))
       changes.push(
         ...passOne({
@@ -54,7 +61,7 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
           service: asVersionOf(service, task),
           task,
           crowded,
-          verdict,
+          verdict: verdictFor(task),
           inTurn,
         }),
       );

@@ -7,7 +7,6 @@ import { get, type View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
 import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots } from './facts.ts';
 import { fillSlot } from './fill-slot.ts';
-import { writersInTheWay } from './locations/handover.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
@@ -15,7 +14,9 @@ import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
-import { dependenciesHold } from './verdict.ts';
+import { containersInTheWay } from './updates/in-the-way.ts';
+import { isServedFormer, restartOf } from './updates/restarts.ts';
+import { reasonOfWait } from './updates/waiting-update.ts';
 import { respectDependencies } from './wake.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 import { lostSlots } from './members/deferred-slots.ts';
@@ -42,9 +43,12 @@ export function orchestrate(
   const project = projectGraph(view, projectName);
   const changes: Change[] = [];
   const wakes: number[] = [];
+  const changed = new Set<string>();
   for (const name of project.order) {
     const service = project.services.get(name);
     if (service === undefined || resting.serviceIds.has(service.id)) continue;
+    // The failure of a dependency has changed it, so it is decided in the next round.
+    if (changed.has(service.id)) continue;
     const context: ServiceContext = {
       view,
       project,
@@ -65,6 +69,7 @@ export function orchestrate(
       if (wouldRunAgain(service, context.tasks, kept.changes))
         changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: true }));
       else changes.push(...kept.changes);
+      for (const one of kept.changes) if (one.kind === 'put') changed.add(one.object.id);
       if (kept.wakeAtMs !== null) wakes.push(kept.wakeAtMs);
     }
   }
@@ -90,7 +95,7 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   const { project, service, tasks, nowMs } = context;
   const released = releaseSpared(context);
   if (released.length > 0) return { changes: released, wakeAtMs: null };
-  const inTheWay = writersInTheWay(project, service, (heir) => dependenciesHold(project, heir));
+  const inTheWay = containersInTheWay(project, service);
   const slots = slotsOf(context, wanted);
   // The old containers only go once the image of a new one is there.
   if (inTheWay.length > 0 && slots.some(({ successor }) => successor?.status.image !== undefined))
@@ -111,7 +116,11 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   // round.
   if (step !== null && step.service !== null)
     return {
-      changes: [patch<'service'>(service, step.service), ...noteResult(context, step.service)],
+      changes: [
+        patch<'service'>(service, step.service),
+        ...noteResult(context, step.service),
+        ...holdDependents(context, step.service),
+      ],
       wakeAtMs: step.wakeAtMs,
     };
   const changes: Change[] = [];
@@ -146,27 +155,59 @@ function noteResult({ view, project, service }: ServiceContext, next: Partial<Se
   return isPaused(service) && isLast ? noteRecovery(view, service) : [];
 }
 
+/**
+ * Marks the services whose new containers wait for an update that fails now. They must not start with the former
+ * version that its rollback brings back. An atomic deployment returns all services by itself.
+ */
+function holdDependents(
+  { view, project, service }: ServiceContext,
+  next: Partial<ServiceObject>,
+): Change[] {
+  const isFailing = service.update?.state === 'updating' && hasFailure(next);
+  const isAtomic = get(view, 'project', service.projectName)?.release?.state === 'open';
+  if (!isFailing || isAtomic || next.update?.state === 'updating') return [];
+  return (project.graph.neededBy.get(service.name) ?? []).flatMap(({ from, isRequired }) => {
+    const dependent = project.services.get(from);
+    if (dependent?.desired !== 'running' || !isRequired) return [];
+    const isNew = (task: TaskObject): boolean =>
+      (task.desired === 'fetched' || task.desired === 'prepared') && restartOf(dependent, task) === null;
+    return project.tasks.get(from)?.some(isNew) === true
+      ? patch<'service'>(dependent, { failedDependency: service.name })
+      : [];
+  });
+}
+
 /** Whether its last update failed. */
 function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): boolean {
   return (update?.message ?? null) !== null;
 }
 
 /**
- * A paused update doesn't reach the remaining slots. If a container there has to move to another node, its slot
- * stays with its version, like one where the update failed; null if there is none. It stays where it is if the new
- * version has opened its data.
+ * A paused update doesn't reach the remaining slots. If a container there has to move to another node or to start
+ * again, its slot stays with its version, like one where the update failed; null if there is none. An update whose new
+ * containers can't start is paused for such a move. Nothing is held back if the new version has opened the data.
  */
 function heldBack(
   { view, service }: ServiceContext,
   slots: readonly FilledSlot[],
 ): ServiceUpdate | null {
   const update = presentUpdate(service);
-  if (update === null || !isPaused(service) || service.previous?.isSuperseded === true) return null;
-  const held = slots.flatMap(({ slot, isOutdated, isMoving, outdated }) => {
-    const moving = outdated.find((task) => isServing(task) && isToMove(view, service, task));
-    if (!isOutdated || isMoving || moving === undefined) return [];
-    const { containerName, specHash, forceCount } = moving;
+  if (update === null || service.previous?.isSuperseded === true) return null;
+  const isDue = (task: TaskObject): boolean =>
+    isServing(task)
+      ? isToMove(view, service, task)
+      : isPaused(service) && task.desired !== 'running' && isServedFormer(service, task);
+  const held = slots.flatMap(({ slot, hasFailed, isMoving, outdated }) => {
+    const due = hasFailed || isMoving ? undefined : outdated.find(isDue);
+    if (due === undefined) return [];
+    const { containerName, specHash, forceCount } = due;
     return [{ slot, containerName, reason: 'was not replaced', from: { specHash, forceCount } }];
   });
-  return held.length === 0 ? null : { ...update, failures: [...update.failures, ...held] };
+  if (held.length === 0) return null;
+  const failures = [...update.failures, ...held];
+  if (isPaused(service)) return { ...update, failures };
+  const message = update.state === 'updating' ? reasonOfWait(view, service) : null;
+  return message === null
+    ? null
+    : { ...update, failures, state: 'paused', endedMs: view.timeMs, message };
 }

@@ -5,7 +5,7 @@ import { get, taskOfContainer, tasksOfService, type View } from '../state/view.t
 import { patch } from './draft.ts';
 import { isLeaving } from './facts.ts';
 import { howToStop, stopping } from './stops.ts';
-import { ignoringOthers, wake } from './wake.ts';
+import { asStarted, wake } from './wake.ts';
 
 export type ReplicaCommand = {
   readonly containerId: string;
@@ -38,8 +38,7 @@ export function decideReplica(view: View, command: ReplicaCommand): Change[] {
 }
 
 function running(service: ServiceObject): Change {
-  const ignored = ignoringOthers(service.spec, []);
-  return patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...ignored });
+  return patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...asStarted(service, []) });
 }
 
 /** The count that restarts all containers of a service, also those that were restarted on their own. */

@@ -10,7 +10,8 @@ import { isMovedForCrashes } from './failures.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
-import { dependenciesHold } from './verdict.ts';
+import { restartOf } from './updates/restarts.ts';
+import { dependenciesHold, verdictOfRestart } from './verdict.ts';
 import { followsOwner } from './stacks/gone-owners.ts';
 
 /** What is decided about one service: its containers, and the other services of its application. */
@@ -56,6 +57,9 @@ export function slotsOf(context: ServiceContext, wanted: readonly number[]): Fil
       versionInSlot(service, slot).specHash !== service.specHash ||
       versionInSlot(service, slot).forceCount !== service.forceCount;
     const isFetched = successor?.status.state === 'fetched' && successor.status.desired === 'fetched';
+    const restart = isFree || successor === undefined ? null : restartOf(service, successor);
+    const isRestartFree =
+      restart !== null && verdictOfRestart(project, service, restart).kind === 'holds';
     return {
       slot,
       tasks,
@@ -69,7 +73,7 @@ export function slotsOf(context: ServiceContext, wanted: readonly number[]): Fil
         outdated.every((task) => isCurrent(task, service)),
       isOutdated: !hasFailed && outdated.some(isServing),
       hasOthers: tasks.some((task) => task !== successor),
-      canBegin: isFetched && isFree,
+      canBegin: isFetched && (isFree || isRestartFree),
     };
   });
 }

@@ -211,7 +211,7 @@ function resumed({
   return { ...update, state: 'updating', endedMs: null, message: null };
 }
 
-function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
+export function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
   return a.specHash === b.specHash && a.forceCount === b.forceCount;
 }
 

@@ -13,9 +13,10 @@ import {
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
-import { isHalted, isSteady } from './update.ts';
+import { isHalted, isSteady, presentUpdate } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
 import { activeSlots } from './updates/active-slots.ts';
+import type { Restart } from './updates/restarts.ts';
 import { withoutDeferred } from './members/deferred-slots.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
@@ -47,15 +48,51 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const verdicts = [
+  const { failedDependency } = service;
+  return combined([
     ...missingOwners(project, service),
-    ...edges.map((edge) => verdictOfEdge(project, edge)),
-  ];
+    ...edges.map((edge) =>
+      edge.to === failedDependency ? failedUpdate(edge) : verdictOfEdge(project, edge),
+    ),
+  ]);
+}
+
+/**
+ * The same for a container that only starts again. It waits for its dependencies, but a failed migration or update
+ * doesn't hold it back. A former version ignores all failures, because it may not even have these dependencies.
+ */
+export function verdictOfRestart(
+  project: ProjectGraph,
+  service: ServiceObject,
+  restart: Restart,
+): Verdict {
+  const isIgnored = ({ to, condition }: Edge): boolean => {
+    const dependency = project.services.get(to);
+    const isUpdated =
+      dependency !== undefined && (presentUpdate(dependency)?.endedMs === null || isHalted(dependency));
+    return restart === 'former' || condition === 'service_completed_successfully' || isUpdated;
+  };
+  const ofEdges = needsOf(project, service).map((edge) => {
+    const verdict = verdictOfEdge(project, edge);
+    return verdict.kind === 'failed' && isIgnored(edge) ? holds : verdict;
+  });
+  return combined([...missingOwners(project, service), ...ofEdges]);
+}
+
+function combined(verdicts: readonly Verdict[]): Verdict {
   return (
     verdicts.find((one) => one.kind === 'failed') ??
     verdicts.find((one) => one.kind === 'waits') ??
     holds
   );
+}
+
+function failedUpdate({ to }: Edge): Failed {
+  return {
+    kind: 'failed',
+    reason: `the update of service ${to} has failed`,
+    hint: `correct service ${to}, and deploy again`,
+  };
 }
 
 /**

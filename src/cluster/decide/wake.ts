@@ -8,6 +8,8 @@ import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { mayBeConverting } from './updates/opened-data.ts';
+import { isServedFormer } from './updates/restarts.ts';
+import { presentUpdate } from './update.ts';
 import { endOf } from './task-history.ts';
 
 /**
@@ -17,11 +19,12 @@ import { endOf } from './task-history.ts';
  */
 export function wake(service: ServiceObject, tasks: readonly TaskObject[]): Change[] {
   return tasks.flatMap((task) => {
-    if (isLeaving(task) || !isCurrent(task, service)) return [];
+    if (isLeaving(task) || !(isCurrent(task, service) || isServedFormer(service, task))) return [];
     const isDown = task.isDone || task.desired === 'stopped' || hasEnded(task);
     if (task.status.state === 'rejected' || (isDown && task.nodeId === null))
       return [patch<'task'>(task, { desired: 'removed', ...endOf(task) })];
-    return isDown ? [patch<'task'>(task, { desired: 'prepared', isDone: false })] : [];
+    const wokenRunMs = task.status.startedMs ?? 0;
+    return isDown ? [patch<'task'>(task, { desired: 'prepared', isDone: false, wokenRunMs })] : [];
   });
 }
 
@@ -34,7 +37,9 @@ export function wakeByDeployment(
   // NOTE: `create` starts nothing, but recreates containers that could not be created.
   const due = options.noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
   const failed = due.filter((task) => isToTryAgain(service, task));
-  const others = due.filter((task) => !staysDone(service, task, options) && !failed.includes(task));
+  const others = due.filter(
+    (task) => isCurrent(task, service) && !staysDone(service, task, options) && !failed.includes(task),
+  );
   return [
     ...failed.map((task) => patch<'task'>(task, { desired: 'removed', ...endOf(task) })),
     ...wake(service, others),
@@ -64,6 +69,21 @@ export function ignoringOthers(
 ): Pick<ServiceObject, 'ignoredDependencies'> {
   const ignoredDependencies = Object.keys(spec.depends_on ?? {}).filter((one) => !named.includes(one));
   return ignoredDependencies.length === 0 ? {} : { ignoredDependencies };
+}
+
+/**
+ * What `start` and `restart` change in a service, apart from its state. They never let a new version pass a dependency
+ * that holds it back. `named`: the only services that the command starts; null if it also starts their dependencies.
+ */
+export function asStarted(
+  service: ServiceObject,
+  named: readonly string[] | null,
+): Pick<ServiceObject, 'ignoredDependencies' | 'failedDependency'> {
+  if (presentUpdate(service)?.state === 'updating') return {};
+  return {
+    ...(named && ignoringOthers(service.spec, named)),
+    ...(service.failedDependency != null && { failedDependency: null }),
+  };
 }
 
 /** Once no container of such a command waits any more, the dependencies of the service count again. */

@@ -16,6 +16,7 @@ import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
 import { writersAwaitedBy } from './locations/handover.ts';
 import { placeText } from './locations/written-places.ts';
+import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
 import { verdictOf } from './verdict.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
@@ -137,6 +138,8 @@ function waitingText({ project, service, task }: Context): string {
   const [writer] = task.desired === 'prepared' ? writersAwaitedBy(project.view, service, task) : [];
   if (writer !== undefined)
     return `waits until ${writer.task.containerName} has ended, which writes to ${placeText(writer.place)}`;
+  const [holder] = task.isAllocated ? [] : portHoldersAwaitedBy(project.view, service, task);
+  if (holder !== undefined) return `waits until ${holder.containerName} has given up its port`;
   const { error } = task.status;
   if (error !== null) {
     const message = withoutContainerName(error.message, task.containerName);

@@ -3,9 +3,10 @@ import { isErrorCode } from '../../../base/error-codes.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
 import type { ObjectError, TaskAttachment, TaskObject, TaskPort } from '../../../model/task-object.ts';
+import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { addressText, openBook } from '../address-book.ts';
-import { allocatePorts } from '../allocate-ports.ts';
+import { allocatePorts, hasLostPort } from '../allocate-ports.ts';
 import { takeAddresses } from '../allocate.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { PortBook } from '../port-book.ts';
@@ -30,6 +31,21 @@ export function withClaims(
     ports,
     attachments: task.attachments.map((one) => claimAddresses(view, service, task, one)),
   };
+}
+
+/**
+ * Refuses to start a container whose port another one has taken, because it would start as soon as that one stops.
+ * Errors: CLUSTER_PORT_IN_USE.
+ */
+export function refuseLostPorts(view: View, changes: readonly Change[]): void {
+  const book = new PortBook(view);
+  for (const change of changes) {
+    const task = change.kind === 'put' && change.object.kind === 'task' ? change.object : null;
+    const service = get(view, 'service', task?.serviceId ?? '');
+    if (task?.desired !== 'prepared' || service === undefined || !hasLostPort(book, task)) continue;
+    const ports = allocatePorts(book, { service, task, isSpanning: isReachable(view, service) });
+    if (ports !== null && 'code' in ports) throw errorOf(ports);
+  }
 }
 
 function claimPorts(

@@ -45,26 +45,14 @@ export function isAwaitedWriter(view: View, { id, projectName }: ServiceObject):
   return waitsOf(view, projectName).some((one) => one.writer.task.serviceId === id);
 }
 
-/**
- * Returns the departing containers of a service that have to end ahead of their update, because that update itself
- * waits for their successor. That happens if the service depends on the new writer, or if two services swap their data.
- * `isReady`: whether the dependencies of a service let it start.
- */
-export function writersInTheWay(
-  project: ProjectGraph,
-  service: ServiceObject,
-  isReady: (heir: ServiceObject) => boolean,
-): TaskObject[] {
-  const waits = waitsOf(project.view, service.projectName).filter((one) => !one.writer.isEnding);
-  const own = waits.filter((one) => one.writer.task.serviceId === service.id);
-  if (own.length === 0) return [];
-  const awaited = new Set([service.name]);
-  for (const name of awaited) {
-    for (const edge of project.graph.needs.get(name) ?? []) awaited.add(edge.to);
-    for (const { heir, writer } of waits) if (heir.name === name) awaited.add(writer.task.serviceName);
-  }
-  const inTheWay = own.filter(({ heir }) => awaited.has(heir.name) && isReady(heir));
-  return [...new Set(inTheWay.map((one) => one.writer.task))];
+/** Lists each departing container that is still to be ended, with a service that waits for that. */
+export function writerWaitsOf(
+  view: View,
+  projectName: string,
+): { heir: ServiceObject; task: TaskObject }[] {
+  return waitsOf(view, projectName).flatMap(({ heir, writer }) =>
+    writer.isEnding ? [] : { heir, task: writer.task },
+  );
 }
 
 /**

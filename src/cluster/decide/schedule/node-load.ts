@@ -7,6 +7,8 @@ import type { Candidate } from './types.ts';
 type NodeLoadOptions = {
   readonly node: NodeObject;
   readonly ports: PortBook;
+  /** Whether a task is about to give up a port, so that another one may be placed beside it. */
+  readonly isPassingPort: (task: TaskObject) => boolean;
   /** The service's tasks on the node that use its resources. */
   readonly own: readonly TaskObject[];
   /** Tasks of the service that are being replaced. */
@@ -26,6 +28,7 @@ export class NodeLoad {
   readonly outgoing: number;
   readonly #replaced: ReadonlySet<TaskObject>;
   readonly #ports: PortBook;
+  readonly #isPassingPort: NodeLoadOptions['isPassingPort'];
   #use: NodeUse;
   #used: { readonly ports: readonly TaskPort[]; readonly holders: Candidate['usedPorts'] } | null = null;
   #ownCount: number;
@@ -37,6 +40,7 @@ export class NodeLoad {
     this.#replaced = options.replaced;
     this.outgoing = this.#outgoingAmong(options.own);
     this.#ports = options.ports;
+    this.#isPassingPort = options.isPassingPort;
     this.#use = options.use;
     this.#ownCount = options.own.length;
   }
@@ -94,7 +98,7 @@ export class NodeLoad {
     // All tasks of a service share its published port.
     const filter = {
       exceptServiceId: serviceId,
-      isMeant: (one: TaskObject) => one.desired !== 'removed',
+      isMeant: (one: TaskObject) => one.desired !== 'removed' && !this.#isPassingPort(one),
     };
     const holders = new Map<string, string>();
     for (const port of ports) {

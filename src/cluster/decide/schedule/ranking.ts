@@ -24,6 +24,7 @@ type RankingOptions = {
   /** The tasks of `kinOf`. */
   readonly kin?: readonly TaskObject[];
   readonly portBook: PortBook;
+  readonly isPassingPort: (task: TaskObject) => boolean;
   readonly timeMs: number;
 };
 
@@ -69,6 +70,7 @@ export class Ranking {
           node,
           use,
           ports: portBook,
+          isPassingPort: options.isPassingPort,
           own: byNode.get(node.id) ?? [],
           replaced,
           failures,

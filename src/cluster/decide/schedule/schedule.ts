@@ -10,6 +10,7 @@ import type { Port } from '../../../model/project.ts';
 import { noUse, useOf } from '../../state/node-use.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
+import { isPassingPort } from '../updates/passing-ports.ts';
 import { isPlacedByRule } from '../locations/home.ts';
 import { lostDataTies } from '../locations/lost-data.ts';
 import { boundPaths } from '../locations/mounts.ts';
@@ -267,6 +268,7 @@ class Pass {
       kin,
       replaced: replacedTasks(service, own),
       portBook: this.#ports,
+      isPassingPort: (task) => task.projectName === service.projectName && isPassingPort(view, task),
       timeMs: view.timeMs,
     });
   }

@@ -1,0 +1,97 @@
+import { derived } from '../../../base/derived.ts';
+import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
+import type { Service } from '../../../model/project.ts';
+import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
+import { perProject } from '../../state/per-project.ts';
+import { servicesOfProject, type View } from '../../state/view.ts';
+import { fixedPort } from '../allocate-ports.ts';
+import { isAtRest, isCurrent, isLeaving, sortedTasksInReach } from '../facts.ts';
+import { clashes } from '../port-book.ts';
+import { isPaused } from '../update.ts';
+import { knownVersions } from '../versions.ts';
+
+/*
+ * A port passes to another service, or to another address, when the compose file moves it. The new container gets a
+ * node and its image, and then waits until the old one has gone.
+ */
+
+/** An old container, with the ports that its service has given up. */
+type Holder = { readonly task: TaskObject; readonly ports: readonly TaskPort[] };
+
+/** Whether a container is about to give up a port. */
+export function isPassingPort(view: View, task: TaskObject): boolean {
+  return holdersOf(view, task.projectName).some((one) => one.task === task);
+}
+
+/** Returns the old containers that have to go before this task gets its ports. */
+export function portHoldersAwaitedBy(
+  view: View,
+  { spec }: ServiceObject,
+  task: TaskObject,
+): TaskObject[] {
+  return holdersOf(view, task.projectName).flatMap(({ task: holder, ports }) => {
+    const isInTheWay = (held: TaskPort): boolean =>
+      (fixedPortsOf(spec).get(held.hostPort) ?? []).some(
+        (wanted) =>
+          clashes(held, wanted) && (holder.nodeId === task.nodeId || held.isOnEveryNode === true),
+      );
+    return ports.some(isInTheWay) ? holder : [];
+  });
+}
+
+/** Lists each old container that is still to be ended, with a service whose new container only lacks its port. */
+export const portWaitsOf: (
+  view: View,
+  projectName: string,
+) => { heir: ServiceObject; task: TaskObject }[] = perProject((view, projectName) => {
+  if (holdersOf(view, projectName).length === 0) return [];
+  const heirs = servicesOfProject(view, projectName).filter((one) => one.desired === 'running');
+  return heirs.flatMap((heir) =>
+    sortedTasksInReach(view, heir.id)
+      .filter((one) => !one.isAllocated && one.status.state === 'fetched' && isCurrent(one, heir))
+      .flatMap((next) =>
+        portHoldersAwaitedBy(view, heir, next).flatMap((task) => {
+          // The order of the update decides within a slot.
+          const isSameSlot = task.serviceId === heir.id && task.slot === next.slot;
+          return isSameSlot || isLeaving(task) ? [] : { heir, task };
+        }),
+      ),
+  );
+});
+
+const holdersOf = perProject((view, projectName): readonly Holder[] =>
+  servicesOfProject(view, projectName).flatMap((service) => {
+    const givenUp = portsGivenUpBy(service);
+    if (givenUp.size === 0) return [];
+    return sortedTasksInReach(view, service.id)
+      .filter((task) => (isGone(service) || !isCurrent(task, service)) && !isAtRest(view, task))
+      .map((task) => ({ task, ports: task.ports.filter((one) => givenUp.has(keyOf(one))) }))
+      .filter(({ ports }) => ports.length > 0);
+  }),
+);
+
+/** The ports that a former version of a service has published, and that the service no longer wants. */
+const portsGivenUpBy = derived((service: ServiceObject): ReadonlySet<string> => {
+  // These keep their old containers.
+  if (service.lentRoutes !== undefined || isPaused(service)) return new Set();
+  const keysOf = ({ spec }: ServiceVersion): string[] =>
+    [...fixedPortsOf(spec).values()].flat().map(keyOf);
+  const kept = new Set(isGone(service) ? [] : keysOf(service));
+  return new Set(knownVersions(service).flatMap(keysOf)).difference(kept);
+});
+
+/** By their numbers on the host. */
+const fixedPortsOf = derived(({ ports = [] }: Service) =>
+  Map.groupBy(
+    ports.flatMap((one) => fixedPort(one, false) ?? []),
+    (one) => one.hostPort,
+  ),
+);
+
+function isGone({ desired, replicas }: ServiceObject): boolean {
+  return desired === 'removed' || replicas === 0;
+}
+
+function keyOf({ hostIp, hostPort, protocol }: TaskPort): string {
+  return `${hostIp} ${hostPort}/${protocol}`;
+}

@@ -1,0 +1,236 @@
+import { describe, expect, test } from 'vitest';
+import { programVersion } from '../../src/base/version.ts';
+import { decideRestart, decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
+import { refuseLostPorts } from '../../src/cluster/decide/docker-clients/claim-at-start.ts';
+import { judgeGoal } from '../../src/cluster/decide/goals.ts';
+import { versionOf } from '../../src/cluster/decide/versions.ts';
+import { allOf, get } from '../../src/cluster/state/view.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
+
+// What serves after a deployment, and what starts again after one has failed.
+
+const scope = (services = []) => ({ projectName: 'shop', services, stopGraceMs: null });
+const check = { healthcheck: { test: ['CMD', 'true'] } };
+const networks = { networks: { default: null } };
+const file = (services, name = 'shop') =>
+  deployment(services, {
+    name,
+    project: { networks: { default: { name: `${name}_default`, ipam: {} } } },
+  });
+
+/** The containers that have a process, as `web:2`, with their ports. */
+const serving = ({ view }) =>
+  allOf(view, 'task')
+    .filter((task) => task.status.state === 'running' && task.desired === 'running')
+    .map((task) => {
+      const { image } = versionOf(get(view, 'service', task.serviceId), task).spec;
+      return [image, ...task.ports.map((one) => `${one.hostIp}:${one.hostPort}`)].join('@');
+    })
+    .sort()
+    .join(' ');
+
+function worldWith(behaviours = {}, nodes = 1) {
+  const world = new World({ daemonVersion: programVersion });
+  Object.assign(world.behaviours, behaviours);
+  if (nodes > 1) {
+    world.join('node2', { daemonVersion: programVersion });
+    world.connectNetworks();
+  }
+  return world;
+}
+
+/** Deploys, and returns how the command ends. */
+function up(world, services, name = 'shop') {
+  const fromRevision = world.view.revision;
+  expect(world.up(file(services, name)).isRefused).toBe(false);
+  const goal = { projectName: name, services: Object.keys(services), goal: 'started', fromRevision };
+  let verdict = 'open';
+  for (let ticks = 0; ticks < 500 && verdict === 'open'; ticks += 1) {
+    verdict = judgeGoal(world.view, goal).kind;
+    world.tick();
+  }
+  world.settle(500);
+  return verdict;
+}
+
+function command(world, decide) {
+  world.decide(decide);
+  world.settle(500);
+}
+
+describe.for([
+  ['a new version of the site', 'web:2'],
+  ['the same version of the site', 'web:1'],
+])('after a migration has failed before %s', ([, image]) => {
+  const shop = (migration, web) => ({
+    migrate: service({ image: migration, ...networks }),
+    web: service({
+      image: web,
+      restart: 'always',
+      ...networks,
+      depends_on: dependsOn({ migrate: 'service_completed_successfully' }),
+    }),
+    proxy: service({
+      image: 'proxy',
+      restart: 'always',
+      ...networks,
+      depends_on: dependsOn({ web: 'service_started' }),
+    }),
+  });
+  const failed = (nodes = 1) => {
+    const world = worldWith({ good: { exits: 0 }, fixed: { exits: 0 }, bad: { exits: 1 } }, nodes);
+    up(world, shop('good', 'web:1'));
+    expect(up(world, shop('bad', image))).toBe('failed');
+    return world;
+  };
+  const isRepaired = (world) => {
+    expect(serving(world)).toBe('proxy web:1');
+    expect([up(world, shop('fixed', 'web:3')), serving(world)]).toEqual(['reached', 'proxy web:3']);
+  };
+
+  test('the site returns after each reboot', () => {
+    const world = failed();
+    for (const _ of [1, 2]) {
+      world.reboot();
+      world.settle();
+    }
+    isRepaired(world);
+  });
+
+  test.for(['web', 'proxy'])('%s returns on another node', (name) => {
+    const world = failed(2);
+    const { nodeId } = world.task(`shop-${name}-1`);
+    world.cut(nodeId);
+    world.settle(500);
+    expect(serving(world)).toBe('proxy web:1');
+    world.comeBack(nodeId);
+    world.settle(500);
+    isRepaired(world);
+  });
+
+  test('a restart keeps the version that serves', () => {
+    const world = failed();
+    command(world, (view) => decideRestart(view, { ...scope(['web']), withDependents: false }));
+    command(world, (view) => decideStop(view, scope(['web'])));
+    command(world, (view) => decideStart(view, { ...scope(['web']), isAlone: true }).changes);
+    isRepaired(world);
+  });
+
+  test('a stopped site is not started by the next attempt', () => {
+    const world = failed();
+    command(world, (view) => decideStop(view, scope(['web', 'proxy'])));
+    expect([up(world, shop('bad', image)), serving(world)]).toEqual(['failed', '']);
+  });
+});
+
+test('the replicas that a paused update has not reached return with their version', () => {
+  const deploy = {
+    replicas: 3,
+    resources: {},
+    placement: {},
+    update_config: { failure_action: 'pause', order: 'stop-first' },
+  };
+  const web = (image) => ({ web: service({ image, restart: 'always', deploy, ...check }) });
+  const world = worldWith({ 'web:1': { health: 'healthy' }, 'web:2': { health: 'unhealthy' } });
+  up(world, web('web:1'));
+  up(world, web('web:2'));
+  expect(serving(world)).toBe('web:1 web:1 web:2');
+  world.reboot();
+  world.settle(500);
+  expect(serving(world)).toBe('web:1 web:1 web:2');
+});
+
+describe('after the update of a dependency was rolled back', () => {
+  const behaviours = {
+    'api:1': { health: 'healthy' },
+    'api:2': { health: 'unhealthy' },
+    tests: { exits: 0 },
+  };
+  const needsApi = { depends_on: dependsOn({ api: 'service_healthy' }) };
+  const shop = (api, web) => ({
+    api: service({ image: api, restart: 'always', ...check }),
+    web: service({ image: web, restart: 'always', ...needsApi }),
+    tests: service({ image: 'tests', ...needsApi }),
+  });
+  const testRuns = (world) => world.log.filter((one) => one === 'shop-tests-1 started').length;
+
+  test('no new version and no one-off starts, also after a reboot, until the next deployment', () => {
+    const world = worldWith(behaviours);
+    up(world, shop('api:1', 'web:1'));
+    expect(up(world, shop('api:2', 'web:2'))).toBe('failed');
+    expect([serving(world), testRuns(world)]).toEqual(['api:1 web:1', 1]);
+    world.reboot();
+    world.settle();
+    expect([serving(world), testRuns(world)]).toEqual(['api:1 web:1', 1]);
+    expect(up(world, shop('api:1', 'web:2'))).toBe('reached');
+    expect([serving(world), testRuns(world)]).toEqual(['api:1 web:2', 2]);
+  });
+});
+
+describe.for([
+  ['one replica', {}, 1],
+  ['a health check', check, 1],
+  ['two replicas with a health check', { ...check, scale: 2 }, 1],
+  ['two replicas on two nodes', { ...check, scale: 2 }, 2],
+])('a port passes between services with %s', ([, fields, nodes]: [string, any, number]) => {
+  const on = (image, published?, more = {}) => {
+    const [port, host_ip] = published?.split('@') ?? [];
+    const ports =
+      port === undefined ? [] : [{ target: 80, published: port, ...(host_ip && { host_ip }) }];
+    return service({ image, ports, ...networks, ...fields, ...more });
+  };
+  const afterApp = { depends_on: dependsOn({ app: 'service_started' }) };
+  test.for([
+    [
+      'to another address',
+      { app: on('app', '81') },
+      { app: on('app', '81@127.0.0.1') },
+      ['app@127.0.0.1:81'],
+    ],
+    ['to all addresses', { app: on('app', '81@127.0.0.1') }, { app: on('app', '81') }, ['app@:81']],
+    [
+      'to a new proxy',
+      { app: on('app', '81') },
+      { app: on('app'), proxy: on('proxy', '81', afterApp) },
+      ['app', 'proxy@:81'],
+    ],
+    [
+      'in a swap',
+      { app: on('app', '81'), proxy: on('proxy', '82') },
+      { app: on('app', '82'), proxy: on('proxy', '81') },
+      ['app@:82', 'proxy@:81'],
+    ],
+    [
+      'back from a proxy that depends on its heir',
+      { app: on('app'), proxy: on('proxy', '81', afterApp) },
+      { app: on('app', '81'), proxy: on('proxy', '82', afterApp) },
+      ['app@:81', 'proxy@:82'],
+    ],
+  ] as const)('%s', ([, before, after, expected]) => {
+    const health = fields.healthcheck && { health: 'healthy' };
+    const world = worldWith({ app: health, proxy: health }, nodes);
+    up(world, before);
+    const hostsOf = () =>
+      new Set(
+        allOf(world.view, 'task')
+          .filter((one) => one.status.state === 'running' && one.serviceName === 'app')
+          .flatMap((one) => one.ports.filter((port) => port.hostPort === 81).map((port) => port.hostIp)),
+      );
+    world.onCommit = () => expect(hostsOf().size).toBeLessThan(2);
+    expect(up(world, after)).toBe('reached');
+    expect(serving(world)).toBe(expected.flatMap((one) => Array(fields.scale ?? 1).fill(one)).join(' '));
+  });
+});
+
+test('`start` is refused while another application has the port', () => {
+  const web = (image) => ({
+    web: service({ image, ...networks, ports: [{ target: 80, published: '81' }] }),
+  });
+  const world = worldWith();
+  up(world, web('old'));
+  command(world, (view) => decideStop(view, scope()));
+  const start = () => refuseLostPorts(world.view, decideStart(world.view, scope()).changes);
+  expect(start).not.toThrow();
+  up(world, web('live'), 'live');
+  expect(start).toThrow('port 81/tcp is published by live-web-1');
+});
