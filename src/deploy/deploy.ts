@@ -9,6 +9,7 @@ import { asStack } from './as-stack.ts';
 import type { Reporting } from './events.ts';
 import { deployedJobs, refuseManualJobs } from './job-runs.ts';
 import type { LoadedProject, ProjectSource } from './load-project.ts';
+import { withoutPulledBuilds } from './images.ts';
 import { prepare, type Prepared, type PrepareOptions } from './prepare.ts';
 import { locatedError } from './project-error.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
@@ -67,7 +68,9 @@ export async function* deployLoaded(
     yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);
   const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };
-  const meant = { ...loaded, deployment: { ...loaded.deployment, project: stack.project } };
+  const isLookedUp = deployment.resolveImage === 'always' && options.build !== true;
+  const wanted = isLookedUp ? await withoutPulledBuilds(stack.project, { client }) : stack.project;
+  const meant = { ...loaded, deployment: { ...loaded.deployment, project: wanted } };
   try {
     const scale = { ...keptScale(loaded), ...deployment.scale };
     const prepared = yield* prepare(

@@ -1,6 +1,7 @@
 import { pushImage } from '../api/image-transfers.ts';
 import { inspectImage, pullImages, type WantedImage } from '../api/images.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
+import { repositoryOf } from '../model/confine/names.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import type { Project, Service } from '../model/project.ts';
 import { imageNameOf } from '../model/services/names.ts';
@@ -16,6 +17,21 @@ export function withBuiltNames(project: Project): Project {
       : { ...service, image: imageNameOf(project, name), pull_policy: 'build' },
   ]);
   return { ...project, services: Object.fromEntries(services) };
+}
+
+/**
+ * Takes `build` from the services whose image on this node has come from a registry, so that its tag is looked up
+ * again, as in Swarm. An image that was built here stays.
+ */
+export async function withoutPulledBuilds(project: Project, access: Access): Promise<Project> {
+  const services = { ...project.services };
+  for (const [name, { build, ...service }] of Object.entries(project.services)) {
+    const { image, pull_policy: policy } = service;
+    if (build === undefined || image === undefined || policy === 'build' || policy === 'never') continue;
+    const found = await imageOnServer(image, access);
+    if (found !== null && !isOnlyOnServer(image, found)) services[name] = service;
+  }
+  return { ...project, services };
 }
 
 /**
@@ -85,6 +101,22 @@ export async function* pushWithLogin(
     if (event.kind === 'pushed') onPushed?.(event);
     else yield event;
   }
+}
+
+type ServerImage = { readonly Id: string; readonly RepoDigests: readonly string[] };
+
+export async function imageOnServer(name: string, { client }: Access): Promise<ServerImage | null> {
+  try {
+    return await client.call(inspectImage, { name });
+  } catch (error) {
+    if (isAppError(error)) return null;
+    throw error;
+  }
+}
+
+/** Whether an image was built or loaded on the server, so that no registry has to know it. */
+export function isOnlyOnServer(tag: string, image: ServerImage | null): boolean {
+  return image !== null && !image.RepoDigests.some((one) => repositoryOf(one) === repositoryOf(tag));
 }
 
 async function isHere(name: string, { client, signal }: Access): Promise<boolean> {

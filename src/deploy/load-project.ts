@@ -107,7 +107,7 @@ export async function* loadProject(
     discardEnvFiles: options.keepsEnvFiles !== true,
     resolveEnvironment: options.skipsEnvFiles !== true,
     dropUnused: options.keepsUnused !== true,
-    checkContainerNames: options.isStack !== true,
+    checkComposeKeys: options.isStack !== true,
   };
   for (const [path, target] of Object.entries(source.revision?.source.links ?? {}))
     reader.links.set(path, target);

@@ -15,6 +15,8 @@ import {
 } from '../cluster/decide/commands.ts';
 import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
 import {
+  canBeSetAside,
+  isToSetAside,
   replacedAfterDown,
   type Dropping,
   volumesSetAside,
@@ -48,6 +50,7 @@ import { get, servicesOfProject, tasksOfService, type View } from '../cluster/st
 import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
 import type { DeploymentFacts } from '../model/data/harm-facts.ts';
 import type { InformedDeployment, PreparedDeployment } from '../model/deployment.ts';
+import { isOfStack } from '../model/services/service-kinds.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
 import type { ChangeEvent, Goal } from '../model/progress.ts';
@@ -370,7 +373,14 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
   const { changes, kept: anonymous } = withAnonymousSetAside(view, removal, ids);
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
-  const kept = [...volumesSetAside(view, changes, ids), ...anonymous];
+  // Users may count on these volumes to outlast the command: they do in Docker, or did in an earlier release.
+  const areAllKept =
+    options.services.length > 0 ||
+    servicesOfProject(view, options.projectName).some((one) => isOfStack(one.spec));
+  const kept = [
+    ...volumesSetAside(view, changes, ids, areAllKept ? canBeSetAside : isToSetAside),
+    ...anonymous,
+  ];
   const replaced = replacedAfterDown(view, options);
   const warnings: Warning[] = [
     ...left,

@@ -376,6 +376,10 @@ export type ServiceObject = ObjectBase<'service'> & {
    * have started, so that the order applies again after a reboot.
    */
   readonly ignoredDependencies?: readonly string[];
+  /** What it was before its last change, if that has kept its version: a limit, a scale or a forced update. */
+  readonly beforeChange?: FormerVersion;
+  /** Its last change was `service rollback`. */
+  readonly isRolledBack?: boolean;
   /** The dependency whose update has failed while this service waited for it. The next command removes it. */
   readonly failedDependency?: string | null;
   /** Slots whose containers keep an earlier version while `specHash` is the current one: `up --no-recreate`. */

@@ -27,8 +27,8 @@ export type Phases = {
   readonly normalize: boolean;
   readonly resolvePaths: boolean;
   readonly checkConsistency: boolean;
-  /** Of these checks, that a service with a `container_name` has one container. */
-  readonly checkContainerNames: boolean;
+  /** Of these checks, those of two keys that Swarm ignores: `container_name`, and the names in `depends_on`. */
+  readonly checkComposeKeys: boolean;
   /** Read env files and label files into the services. */
   readonly resolveEnvironment: boolean;
   /** Remove `env_file` and `label_file` once they have been read. */
@@ -45,7 +45,7 @@ export const allPhases: Phases = {
   normalize: true,
   resolvePaths: true,
   checkConsistency: true,
-  checkContainerNames: true,
+  checkComposeKeys: true,
   resolveEnvironment: true,
   discardEnvFiles: false,
   dropUnused: false,

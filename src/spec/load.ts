@@ -231,7 +231,10 @@ function typed(
   if (phases.checkConsistency) {
     checkOwnKeys(model, report);
     for (const one of findContradictions(project, disabled).filter(
-      ({ path }) => phases.checkContainerNames || path[2] !== 'container_name',
+      ({ path, fact }) =>
+        phases.checkComposeKeys ||
+        (path[2] !== 'container_name' &&
+          !(path[2] === 'depends_on' && fact?.kind === 'undefined-dependency')),
     ))
       report.error({
         code: one.code,

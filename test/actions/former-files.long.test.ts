@@ -5,9 +5,7 @@ import { admit } from '../../src/actions/projects/deployment/apply.ts';
 const gate = vi.hoisted(() => ({ admit: vi.fn() }));
 vi.mock('../../src/actions/policy/admit.ts', () => ({ currentGateOf: async () => gate }));
 vi.mock('../../src/actions/project-files/unlisted.ts', () => ({ keepFormerFiles: vi.fn(() => []) }));
-vi.mock('../../src/actions/projects/harm-facts.ts', () => ({
-  withPostgresVersions: async (_, one) => one,
-}));
+vi.mock('../../src/actions/projects/deployed-images.ts', () => ({ imageCommandsOf: async () => ({}) }));
 
 test('the running revision only gets its files once the policies have admitted the deployment', async () => {
   const plan = {
@@ -15,7 +13,13 @@ test('the running revision only gets its files once the policies have admitted t
     caller: {},
     choice: { pins: () => ({}) },
     surveyed: {},
-    deployment: { options: {}, missingFiles: [], unlistedChanges: [{ path: '/srv/shop/conf' }] },
+    deployment: {
+      options: {},
+      images: {},
+      imageCommands: {},
+      missingFiles: [],
+      unlistedChanges: [{ path: '/srv/shop/conf' }],
+    },
   } as never;
   gate.admit.mockReturnValue([]).mockImplementationOnce(() => {
     throw new Error('unsigned');

@@ -227,7 +227,8 @@ describe('up', () => {
         'choose another name, or free this one: flotilla compose -p shop down old',
       ],
     ]);
-    expect(refusalOf(deployment({ old: service(), new: named }))).toEqual([
+    const waiting = service({ depends_on: { new: { condition: 'service_started', required: true } } });
+    expect(refusalOf(deployment({ old: waiting, new: named }))).toEqual([
       [
         'CLUSTER_NAME_IN_USE',
         'services.new.container_name',

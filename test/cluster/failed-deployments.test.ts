@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import { decideRestart, decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { refuseLostPorts } from '../../src/cluster/decide/docker-clients/claim-at-start.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
@@ -233,4 +234,19 @@ test('`start` is refused while another application has the port', () => {
   expect(start).not.toThrow();
   up(world, web('live'), 'live');
   expect(start).toThrow('port 81/tcp is published by live-web-1');
+});
+
+test('a container leaves a node that has lost the label which it needs', () => {
+  const world = worldWith({}, 2);
+  const label = (nodeId, labels) =>
+    command(world, (view) => [patch(get(view, 'node', nodeId), { labels })]);
+  label('node1', { zone: 'a' });
+  const deploy = { resources: {}, placement: { constraints: ['node.labels.zone==a'] } };
+  up(world, { web: service({ deploy, ...networks }) });
+  label('node1', {});
+  expect(serving(world)).toBe('busybox');
+  label('node2', { zone: 'a' });
+  expect(allOf(world.view, 'task').map((one) => [one.nodeId, one.status.state])).toEqual([
+    ['node2', 'running'],
+  ]);
 });

@@ -20,9 +20,14 @@ describe('networks', () => {
       '10.5.0.2',
       '10.5.0.3',
     ]);
-    world.up(
-      deployment({ a: services.a }, { project: project('10.5.0.0/16'), options: { services: ['a'] } }),
+    const warningsOf = (options): string[] =>
+      world
+        .up(deployment({ a: services.a }, { project: project('10.5.0.0/16'), options }))
+        .diagnostics.map((one) => one.message);
+    expect(warningsOf({ services: ['a'] })).toContain(
+      'network shop_front has changed, but stays as it is',
     );
+    expect(warningsOf({})).toContain('network shop_front is made anew, which also replaces shop (b)');
     world.settle();
     expect(allOf(world.view, 'network').map((one) => one.subnet)).toEqual(['10.5.0.0/16']);
     expect(world.show()).toBe('a-1 running/running\nb-1 running/running');

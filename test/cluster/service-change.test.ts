@@ -83,7 +83,7 @@ describe('`service update`', () => {
     },
   );
 
-  test('can be reverted with its number of containers, unless `scale` has set it since', () => {
+  test('can be reverted with its number of containers, and so can a later `scale`', () => {
     const world = deployed();
     const rollback = (): number => {
       world.up(serviceRollback(world.view, { projectName: 'shop', serviceName: 'web' }));
@@ -93,7 +93,7 @@ describe('`service update`', () => {
     update(world, { ...find(world, 'web').spec, image: 'web:2', deploy: deployOf(1) });
     expect([rollback(), rollback()]).toEqual([2, 1]);
     world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { web: 3 } }));
-    expect(rollback()).toBe(3);
+    expect([rollback(), find(world, 'web').spec.image, rollback()]).toEqual([1, 'web:2', 3]);
   });
 
   test('replaces nothing if the definition is the same, unless it is forced', () => {

@@ -37,7 +37,7 @@ describe('data of replicas', () => {
     await run('service rm other');
     expect(mounts()).toEqual(placed);
     await run('compose down -v');
-    for (const { engine } of machines) expect(await engine.volumes.list()).toEqual([]);
+    await expectAllSetAside(machines);
   });
 
   test('a template takes over a volume that has its name', async () => {
@@ -80,7 +80,7 @@ describe('data of replicas', () => {
       await run('service rm other');
       expect(mounts()).toEqual(placed);
       await run('compose down -v');
-      for (const { engine } of machines) expect(await engine.volumes.list()).toEqual([]);
+      await expectAllSetAside(machines);
     },
   );
 
@@ -130,3 +130,9 @@ describe('a deployment from another directory', () => {
     expect(await attempt(fromOther())).toMatch(/^failed[^]*has its data in \/srv\/a\/one/);
   });
 });
+
+/** `down -v` keeps the volumes of a stack for a week, under other names. */
+async function expectAllSetAside(machines) {
+  const volumes = (await Promise.all(machines.map(({ engine }) => engine.volumes.list()))).flat();
+  expect(volumes.map((one) => one.name.includes('.removed-'))).toEqual([true, true, true]);
+}

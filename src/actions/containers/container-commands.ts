@@ -35,6 +35,8 @@ import { noteStart } from './failed-starts.ts';
 import { checkFreeName } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
 import { startStandalone } from './start-standalone.ts';
+import { getsSuccessor } from './swarm-containers.ts';
+import { waitForRemoval } from './wait-for-removal.ts';
 import { exitReported } from './watch-container.ts';
 
 /**
@@ -49,7 +51,14 @@ export const containerCommandActions: readonly Action[] = [
     }),
   ),
   managerAction(stopContainer, (context, input, caller) =>
-    onContainer(context, input, (container) => stop(context, { ...container, how: input }, caller)),
+    onContainer(context, input, async (container) => {
+      const isUnexpected = isUp(container) && getsSuccessor(context.queries, container.id);
+      await stop(context, { ...container, how: input }, caller);
+      if (isUnexpected)
+        caller.warn(
+          `${container.name} stays stopped, and no other container replaces it; to start it: flotilla start ${container.name}`,
+        );
+    }),
   ),
   managerAction(restartContainer, (context, input, caller) =>
     onContainer(context, input, async (container) => {
@@ -163,7 +172,7 @@ function standaloneTask({ queries }: ManagerContext, { id, nodeId }: KnownContai
   return task !== null && isStandalone(task.projectName) && task.desired !== 'removed' ? task : null;
 }
 
-/** After SIGKILL or its stop signal, the restart policy does not start a container again. */
+/** After SIGKILL or its stop signal, the restart policy does not start a container again, except in a stack. */
 async function kill(
   context: ManagerContext,
   container: KnownContainer,
@@ -172,14 +181,24 @@ async function kill(
 ): Promise<void> {
   const { id, nodeId } = container;
   const number = knownSignal(signal);
+  const task = getsSuccessor(context.queries, id) ? context.queries.taskOfContainer(id) : null;
   if (isUp(container) && number === sigkill) {
     context.eventLog.expectKill(id);
-    return stop(context, { ...container, how: { graceMs: 0 } }, caller);
+    if (task === null) return stop(context, { ...container, how: { graceMs: 0 } }, caller);
+    await context.control.removeTask(task.id, { volumes: false, stopGraceMs: 0 });
+    return waitForRemoval({
+      ...context,
+      containerId: id,
+      taskId: task.id,
+      signal: caller.signal,
+      isElsewhere: nodeId !== null,
+    });
   }
   const node = context.node(nodeId);
   const { Config, HostConfig } = await node.call(inspectContainer, { name: id }, caller.signal);
   const sent = node.call(killContainer, { name: id, signal }, caller.signal);
-  if (HostConfig.RestartPolicy.Name !== 'no' && number === signalNumber(Config.StopSignal ?? 'TERM'))
+  const isStopSignal = number === signalNumber(Config.StopSignal ?? 'TERM');
+  if (task === null && HostConfig.RestartPolicy.Name !== 'no' && isStopSignal)
     // It may be gone by then.
     exempting(id, 'restart', () => sent.then(() => stopAtExit(context, container, caller))).catch(
       () => undefined,

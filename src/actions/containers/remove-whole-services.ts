@@ -8,6 +8,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { findContainer, isHere } from './summaries.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { LateRemovals } from './late-removals.ts';
+import { getsSuccessor } from './swarm-containers.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 
 type Options = {
@@ -89,7 +90,8 @@ function wholeServices(
     .filter(({ tasks }) =>
       tasks.every(({ containerId }) => {
         const container = engine.containers.get(containerId);
-        return container === null || (named.has(containerId) && (isForced || !isUp(container)));
+        const isRemovable = isForced && !getsSuccessor(queries, containerId);
+        return container === null || (named.has(containerId) && (isRemovable || !isUp(container)));
       }),
     );
 }

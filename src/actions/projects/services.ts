@@ -22,6 +22,7 @@ import { isNodeDown } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 import { serviceNotFound } from '../not-found.ts';
 import { confined } from './deployment/accept.ts';
+import { checkFormerVersions } from './deployment/rollback.ts';
 import { factsFor } from './deployment/facts.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
@@ -109,6 +110,7 @@ export const serviceActions: readonly Action[] = [
       await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
       const facts = await factsFor(context, deployment, caller.signal);
+      await checkFormerVersions(context, deployment, { isDryRun: false, signal: caller.signal });
       // After another update in the meantime, the previous version is not the one that was checked.
       await confined(
         context,
@@ -224,8 +226,19 @@ export function summaryOf(
 }
 
 function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['update'] {
-  if (service.update == null) return null;
-  const { state, startedMs, endedMs, message } = service.update;
+  const { update, isRolledBack = false, updatedMs } = service;
+  // Scripts wait for Swarm's states of a rollback, also if it replaces no container.
+  if (isRolledBack && update?.message == null) {
+    const { startedMs = updatedMs, endedMs = updatedMs } = update ?? {};
+    return {
+      state: endedMs === null ? 'rollback_started' : 'rollback_completed',
+      startedMs,
+      endedMs,
+      message: null,
+    };
+  }
+  if (update == null) return null;
+  const { state, startedMs, endedMs, message } = update;
   // Docker's clients wait for a node that fits, and would give up on a paused update.
   const wait = service.putMs === undefined ? reasonOfWait(queries.view(), service) : null;
   if (wait === null) return { state, startedMs, endedMs, message };

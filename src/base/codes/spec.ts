@@ -39,6 +39,6 @@ export const specCodes = {
   SPEC_NO_FILE: 'No compose file was given or found.',
   SPEC_EMPTY: 'A compose file is empty.',
   SPEC_NO_NAME: 'The project has no name.',
-  SPEC_SAME_PORT: 'Two services, or several replicas of one, publish the same host port.',
+  SPEC_SAME_PORT: 'Two services publish the same host port.',
   SPEC_SEVERAL_FILES: 'A directory has several compose files, of which one is used (warning).',
 } as const;

@@ -1,8 +1,13 @@
 import { downProject } from '../../api/projects.ts';
+import { listServices } from '../../api/services.ts';
+import { stackLabel } from '../../model/services/service-kinds.ts';
+import { orNull } from '../application/or-null.ts';
 import type { CliContext } from '../context.ts';
+import { pauseBefore } from '../pause.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { withoutOrphans } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
+import { containersOf } from './containers.ts';
 import { type RemovedProject, removedProjectOf } from './project-name.ts';
 import { secondsFlag, wordOf } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
@@ -15,14 +20,17 @@ export async function down(
 ): Promise<void> {
   const rmi = wordOf('--rmi', options['rmi'], ['local', 'all']) ?? null;
   const modes = printModes(context, flags);
-  const withVolumes = options['volumes'] === true && services.length === 0;
-  const project = await removedProjectOf(context, flags, { withVolumes });
+  const withVolumes = options['volumes'] === true;
+  const isWhole = services.length === 0;
+  // A named service may be one of an inactive profile, whose volumes count as unused.
+  const read = isWhole ? flags : { ...flags, allResources: true };
+  const project = await removedProjectOf(context, read, { withVolumes: withVolumes && isWhole });
   const client = await context.daemon();
   if (client.machine !== undefined && options['volumes'] === true && flags.dryRun !== true) {
     const { confirmMachine } = await import('../remote/forgotten-context.ts');
     await confirmMachine(context, `Delete the volumes of ${project.name}`);
   }
-  const printer = progressPrinter(context, modes, 'down');
+  if (flags.stack === undefined && flags.dryRun !== true) await pauseForStack(context, project.name);
   const selection = {
     services,
     volumes: options['volumes'] === true,
@@ -32,14 +40,30 @@ export async function down(
     ...ownResources(project, { services, withVolumes, withImages: rmi === 'all' }),
     ...dryRunOf(flags),
   };
-  await runChange({
-    context,
-    printer: flags.areOrphansIgnored === true ? withoutOrphans(printer) : printer,
-    call: (signal) =>
-      client.events(downProject, { project: project.name, body: { ...selection, rmi } }, signal),
-  });
+  const remove = (body: typeof selection & { readonly rmi: typeof rmi }): Promise<void> => {
+    const printer = progressPrinter(context, modes, 'down');
+    return runChange({
+      context,
+      printer: flags.areOrphansIgnored === true ? withoutOrphans(printer) : printer,
+      call: (signal) => client.events(downProject, { project: project.name, body }, signal),
+    });
+  };
+  // Docker Compose leaves the services of inactive profiles alone, so they keep their anonymous volumes.
+  const inactive = withVolumes && isWhole && flags.dryRun !== true ? (project.inactiveNames ?? []) : [];
+  if (inactive.length > 0 && (await containersOf(client, project, inactive)).length > 0)
+    await remove({ ...selection, services: inactive, volumes: false, rmi: null });
+  await remove({ ...selection, rmi });
   if (project.hasProviders === true)
     await (await import('./providers.ts')).endProvidersOf(context, flags, { services, verb: 'down' });
+}
+
+/** At a terminal, says that the application is a stack, which Docker Compose would leave alone. */
+async function pauseForStack(context: CliContext, project: string): Promise<void> {
+  if (!context.err.isTty) return;
+  const services = await (await context.daemon()).call(listServices, { project }).catch(orNull);
+  if (services?.some(({ labels = {} }) => stackLabel in labels) !== true) return;
+  await context.err.write(`${project} is a stack, and this command removes services of it.\n`);
+  await pauseBefore(context, 'The removal');
 }
 
 /** What does not apply is omitted, because an older daemon rejects unknown keys. */

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { firstOf } from '../../base/units.ts';
 import type { Project } from '../../model/project.ts';
 import { packNamed } from '../../os/pack-folder.ts';
 import { pathExistsSync } from '../../os/sync-files.ts';
@@ -99,7 +100,9 @@ async function follow({ context, client, flags }: Watched, work: WatchWork): Pro
     (await containersOf(client, project, [service])).filter((one) => one.state === 'running');
   for (const [service, files] of work.synced) {
     context.err.write(`Syncing service "${service}" after ${files.length} changes were detected\n`);
-    for (const { id } of await running(service)) await sync({ context, client }, id, files);
+    // A container that has crashed needs the corrected files most.
+    for (const one of await containersOf(client, project, [service]))
+      await sync({ context, client }, one, files);
   }
   if (work.restarted.length > 0) {
     await change(context, flags, 'restart', work.restarted, {});
@@ -123,7 +126,7 @@ type Session = Pick<Watched, 'context' | 'client'>;
 /** Copies files to a container, and removes there those that no longer exist here. */
 async function sync(
   session: Session,
-  containerId: string,
+  { id: containerId, name, state }: Readonly<Record<'id' | 'name' | 'state', string>>,
   files: readonly { readonly source: string; readonly target: string }[],
 ): Promise<void> {
   for (const { source, target } of files.filter((one) => pathExistsSync(one.source)))
@@ -135,6 +138,8 @@ async function sync(
     );
   const gone = files.filter((one) => !pathExistsSync(one.source)).map((one) => one.target);
   if (gone.length === 0) return;
+  if (state !== 'running')
+    return session.context.err.write(`warning: ${name} does not run, so it keeps ${firstOf(gone)}\n`);
   const root = { environment: [], user: '0', workingDir: '/', isPrivileged: false };
   await execute(session, containerId, { argv: ['rm', '-rf', '--', ...gone], ...root });
 }

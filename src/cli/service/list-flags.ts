@@ -118,8 +118,14 @@ export const listFlags: readonly ListFlag[] = [
       extra_hosts: [...new Set([...hosts, ...hostsOf('host', values)])],
     }),
     remove: (values, { extra_hosts: hosts = [] }) => {
-      const gone = hostsOf('host', values);
-      return { extra_hosts: hosts.filter((one) => !gone.includes(one)) };
+      // A name alone removes all its addresses.
+      const gone = hostsOf(
+        'host',
+        values.filter((one) => /[:=]/.test(one)),
+      );
+      const isGone = (one: string): boolean =>
+        gone.includes(one) || values.includes(one.replace(/[:=].*/, ''));
+      return { extra_hosts: hosts.filter((one) => !isGone(one)) };
     },
   },
   {

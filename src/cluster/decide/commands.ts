@@ -1,7 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { looksLikeCopy } from '../../model/backups/records.ts';
 import { refusalOf } from '../../base/refusal.ts';
-import type { AnonymousVolume } from '../../model/data/data-hold.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
@@ -18,12 +17,15 @@ import { checkSize } from './stacks/application-size.ts';
 import { isTemplate } from '../lower/templates.ts';
 import { requireInRange } from '../autoscale/deployment.ts';
 import { hasTriggers, isJob } from '../../model/services/service-kinds.ts';
-import { patch } from './draft.ts';
+import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
+import { canBeSetAside, type Dropping } from './locations/set-aside.ts';
 import { isGlobal } from './neighbours.ts';
 import { nextRestartCount } from './replica.ts';
 import { refuseReplicas } from './replicas.ts';
+import { withLastChange } from './service-change.ts';
+import { volumeKeysOf } from './stack-refs.ts';
 import { howToStop } from './stops.ts';
 import { scaled } from './versions.ts';
 import { select, withRestartedDependents } from '../../graph/selection.ts';
@@ -131,26 +133,25 @@ export function decideRestart(
     });
 }
 
-export type DownOptions = StopOptions & {
-  /** Also removes volumes: anonymous ones, and those in `fileVolumes`. */
-  readonly removeVolumes: boolean;
-  /** Those to set aside. Only their nodes know them. */
-  readonly anonymousVolumes?: readonly AnonymousVolume[];
-  /**
-   * As above. Services that are not in the file are orphans, and are kept unless requested otherwise. null:
-   * there are no orphans.
-   */
-  readonly fileServices: readonly string[] | null;
-  readonly removeOrphans: boolean;
-  /**
-   * The names of the volumes that the compose file declares for the application itself. Other volumes are
-   * kept: they may be external now, or belong to another application with the same name. null: unknown; all
-   * volumes of the application are removed.
-   */
-  readonly fileVolumes?: readonly string[] | null;
-  /** The names of networks that the compose file declares as external. They are kept. */
-  readonly externalNetworks?: readonly string[];
-};
+export type DownOptions = StopOptions &
+  Pick<Dropping, 'anonymousVolumes'> & {
+    /** Also removes volumes: anonymous ones, and those in `fileVolumes`. */
+    readonly removeVolumes: boolean;
+    /**
+     * As above. Services that are not in the file are orphans, and are kept unless requested otherwise. null:
+     * there are no orphans.
+     */
+    readonly fileServices: readonly string[] | null;
+    readonly removeOrphans: boolean;
+    /**
+     * The names of the volumes that the compose file declares for the application itself. Other volumes are
+     * kept: they may be external now, or belong to another application with the same name. null: unknown; all
+     * volumes of the application are removed.
+     */
+    readonly fileVolumes?: readonly string[] | null;
+    /** The names of networks that the compose file declares as external. They are kept. */
+    readonly externalNetworks?: readonly string[];
+  };
 
 /**
  * Removes services in reverse dependency order, then networks, volumes and the rest once nothing refers to
@@ -178,10 +179,15 @@ export function decideDown(view: View, options: DownOptions): Change[] {
         removeVolumes: losesVolumes(one),
       }),
     );
-  if (!isWhole) return changes;
   const staying = all.filter((one) => !leaving.includes(one) && one.desired !== 'removed');
   const isFree = (kind: 'networks' | 'volumes', id: string): boolean =>
     servicesUsing(view, kind, id).every((one) => leaving.includes(one));
+  if (!isWhole) {
+    const volumes = volumesOfServices(view, options).filter((one) => isFree('volumes', one.id));
+    // They are only removed if they can be set aside.
+    const removed = volumes.filter((one) => one.nodeId === null || canBeSetAside(view, one));
+    return [...changes, ...removed.map((one) => patch<'volume'>(one, { desired: 'removed' }))];
+  }
   for (const network of ownNetworks(view, options))
     if (network.desired === 'present' && isFree('networks', network.id))
       changes.push(patch<'network'>(network, { desired: 'removed' }));
@@ -209,6 +215,16 @@ function ownVolumes(view: View, { projectName, fileVolumes = null }: DownOptions
   return all.filter((one) => named.includes(one) || keys.includes(one.key));
 }
 
+/** The named volumes that `down -v` asks to remove with some services. These may be down already. */
+function volumesOfServices(view: View, options: DownOptions): VolumeObject[] {
+  if (!options.removeVolumes) return [];
+  const { services } = specsOf(view, options);
+  const keys = options.services.flatMap((name) =>
+    volumeKeysOf(services[name] ?? { command: null, entrypoint: null }),
+  );
+  return ownVolumes(view, options).filter((one) => one.desired === 'present' && keys.includes(one.key));
+}
+
 function leavingServices(all: readonly ServiceObject[], options: DownOptions): ServiceObject[] {
   if (options.services.length > 0)
     return all.filter((one) =>
@@ -218,14 +234,22 @@ function leavingServices(all: readonly ServiceObject[], options: DownOptions): S
 }
 
 /**
- * What `down` keeps because other applications use it. It is not removed later either, unless another `down`
+ * What `down` keeps because others use it. It is not removed later either, unless another `down`
  * requests it.
  */
 export function heldBack(
   view: View,
   options: DownOptions,
 ): { readonly code: 'CLUSTER_NETWORK_IN_USE' | 'CLUSTER_VOLUME_IN_USE'; readonly message: string }[] {
-  if (options.services.length > 0) return [];
+  if (options.services.length > 0)
+    return volumesOfServices(view, options).map(({ id, name }) => {
+      const users = userNames(servicesUsing(view, 'volumes', id));
+      const message =
+        users === ''
+          ? `volume ${name} is kept; to remove it: flotilla volume rm ${name}`
+          : `volume ${name} is still in use by ${users}: it is kept`;
+      return { code: 'CLUSTER_VOLUME_IN_USE', message };
+    });
   const foreign = (kind: 'networks' | 'volumes', id: string): string =>
     userNames(servicesUsing(view, kind, id).filter((one) => one.projectName !== options.projectName));
   const networks = ownNetworks(view, options).map((one) => ({
@@ -296,7 +320,7 @@ export function decideScale(
         hint: 'remove container_name from the compose file',
       });
     }
-    return [patch<'service'>(service, scaled(service, replicas))];
+    return [put(withLastChange(service, { ...service, ...scaled(service, replicas) }))];
   });
 }
 

@@ -8,13 +8,14 @@ import { patch } from './draft.ts';
 import { removalHint, returnedNode } from './nodes.ts';
 import { isAtRest, isLeaving, isPinnedRun, type ProjectGraph } from './facts.ts';
 import { isUnrepeatable, isWaitedFor, isWorking } from './run-once.ts';
+import { isMisplaced } from './schedule/misplaced.ts';
 import { updateOrderOf } from './update-config.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from './updates/resting.ts';
 import { isAway, isVacated } from '../../model/node-availability.ts';
 
 /**
- * Whether the task has to move to another node because its own is down, drained or shutting down, or because it
- * keeps failing there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
+ * Whether the task has to move to another node because its own is down, drained or shutting down, or has lost a label
+ * that it needs. It also moves because it keeps failing there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
  * Tasks with data on their node stay, and so does work that must run once (run-once.ts).
  * Stopped tasks have no reason to move.
  * orchestrate.ts creates the replacement, in the order of an update.
@@ -25,7 +26,7 @@ export function isToMove(view: View, service: ServiceObject, task: TaskObject): 
   if (service.places !== undefined) return false;
   if (isUnrepeatable(service, task) || isWaitedFor(view, task)) return false;
   if (moveOf(task).kind === 'failing') return true;
-  if (!isRebalanced(view, task) && !isVacated(node)) return false;
+  if (!isRebalanced(view, task) && !isVacated(node) && !isMisplaced(service, task, node)) return false;
   // Only the end of its machine is a reason to interrupt it.
   if (!isAway(node) && isWorking(view, task)) return false;
   if (node === undefined || isRebalanced(view, task)) return true;

@@ -1,5 +1,7 @@
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { AppError } from '../../base/app-error.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import { isEqual } from '../../base/record.ts';
 import {
   type Deployment,
   plainDeploymentOptions,
@@ -9,6 +11,9 @@ import type { FormerVersion, ServiceObject, ServiceRefs } from '../../model/obje
 import type { Project, Service } from '../../model/project.ts';
 import { loginsOf } from '../lower/logins.ts';
 import { isPartKey, pathOfPart } from '../lower/project-files.ts';
+import { intentOf } from './harms/intent.ts';
+import { problem } from './stack-objects.ts';
+import { presentVersion } from './versions.ts';
 import { namesReplicas } from './replicas.ts';
 import { presentUpdate } from './update.ts';
 import { get, revisionsOfProject, servicesOfProject, type View } from '../state/view.ts';
@@ -101,7 +106,41 @@ export function serviceRollback(view: View, name: ServiceName): PreparedDeployme
  * has failed, and Swarm has none either.
  */
 export function rollbackVersion(service: ServiceObject): FormerVersion | null {
-  return isRolledBack(service) ? null : service.previous;
+  return service.beforeChange ?? (isRolledBack(service) ? null : service.previous);
+}
+
+/** Notes what `service rollback` undoes after a change that keeps the version. After any other, that is `previous`. */
+export function withLastChange(before: ServiceObject | undefined, next: ServiceObject): ServiceObject {
+  if (before?.specHash !== next.specHash) return next;
+  const isSame =
+    next.replicas === before.replicas &&
+    next.forceCount === before.forceCount &&
+    isEqual(next.spec, before.spec);
+  const beforeChange = isSame ? before.beforeChange : presentVersion(before);
+  return beforeChange === undefined ? next : { ...next, beforeChange };
+}
+
+export function isServiceRollback(deployment: PreparedDeployment): boolean {
+  return intentOf(deployment) === 'whole rollback' && deployment.restores === undefined;
+}
+
+/** Refuses a rollback to a version whose secret or config has been removed. */
+export function checkFormerData(view: View, deployment: PreparedDeployment): Diagnostic[] {
+  if (intentOf(deployment) !== 'whole rollback') return [];
+  return Object.entries(deployment.versions ?? {}).flatMap(([name, { spec, refs }]) =>
+    (['secret', 'config'] as const).flatMap((kind) =>
+      (kind === 'secret' ? secretKeysOf(spec) : configKeysOf(spec))
+        .filter((key) => get(view, kind, refs[`${kind}s`][key] ?? '') === undefined)
+        .map((key) =>
+          problem({
+            code: kind === 'secret' ? 'CLUSTER_SECRET_NOT_FOUND' : 'CLUSTER_CONFIG_NOT_FOUND',
+            message: `the former version of service ${name} needs the ${kind} ${key}, which has been removed`,
+            hint: `create that ${kind} again, and deploy the former version from its files`,
+            path: `services.${name}.${kind}s`,
+          }),
+        ),
+    ),
+  );
 }
 
 function isRolledBack(service: ServiceObject): boolean {

@@ -1,4 +1,6 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { select } from '../../graph/selection.ts';
+import { isOfStack } from '../../model/services/service-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
@@ -6,6 +8,30 @@ import { endCommand, isStandalone, ownerText } from '../../model/standalone.ts';
 import { allOf, type View } from '../state/view.ts';
 import { replicasOf } from './replicas.ts';
 import { problem } from './stack-objects.ts';
+
+/** Swarm ignores `container_name`. So a stack does without a name that another application has. */
+export function withoutTakenNames<Given extends Deployment>(
+  view: View,
+  deployment: Given,
+): { readonly deployment: Given; readonly warnings: readonly Diagnostic[] } {
+  const { project } = deployment;
+  const [services, serviceHashes] = [{ ...project.services }, { ...deployment.serviceHashes }];
+  const warnings: Diagnostic[] = [];
+  for (const [name, { container_name: wanted, ...spec }] of Object.entries(project.services)) {
+    if (wanted === undefined || !isOfStack(spec)) continue;
+    const holder = allOf(view, 'task').find(
+      (one) => one.containerName === wanted && one.desired !== 'removed',
+    );
+    if (holder === undefined || holder.projectName === project.name) continue;
+    services[name] = spec;
+    delete serviceHashes[name];
+    const message = `${ownerText(holder)} has the container name ${wanted}; ignoring it for service ${name}`;
+    const path = `services.${name}.container_name`;
+    warnings.push(problem({ severity: 'warning', code: 'CLUSTER_NAME_IN_USE', message, path }));
+  }
+  const changed = { ...deployment, serviceHashes, project: { ...project, services } };
+  return { deployment: warnings.length === 0 ? deployment : changed, warnings };
+}
 
 /** A `container_name` can only be used by one container. */
 export function checkNames(
@@ -67,8 +93,8 @@ export function checkNames(
 }
 
 /**
- * No error if the same command removes the container that has the name: the new one gets it afterwards
- * (gate.ts).
+ * No error if the same command removes or renames the container that has the name: the new one gets it
+ * afterwards (gate.ts).
  */
 function nameTaken(
   { project, options, disabledServices = [] }: Deployment,
@@ -90,6 +116,15 @@ function nameTaken(
     project.services[holder.serviceName] === undefined &&
     !disabledServices.includes(holder.serviceName);
   if (isOrphan && options.removeOrphans) return [];
+  const { all: selected } = select(project, { ...options, withDependencies: !options.noDeps });
+  const { all: awaited } = select(project, { services: [holder.serviceName], withDependencies: true });
+  const isRenamed =
+    isOurs &&
+    !options.noRecreate &&
+    selected.includes(holder.serviceName) &&
+    project.services[holder.serviceName]?.container_name !== containerName;
+  // A service that depends on the heir of its name would wait for ever.
+  if (isRenamed && !awaited.includes(name)) return [];
   const owner = isOrphan
     ? `service ${holder.serviceName}, which is no longer in the compose file`
     : isOurs

@@ -2,6 +2,7 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { parseImageName } from '../../base/image-reference.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import { select } from '../../graph/selection.ts';
 import { isLeftOut, leftOutLabel } from '../../model/backups/backup-key.ts';
 import { copyRecords } from '../../model/backups/records.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
@@ -22,6 +23,7 @@ import {
   volumesOfProject,
 } from '../state/view.ts';
 import { loginKey } from '../lower/logins.ts';
+import { isEncrypted, isMacvlan, parseDriverMtu } from '../lower/network-options.ts';
 import { idTemplateOf, isTemplate } from '../lower/templates.ts';
 import { stableText } from './stable-text.ts';
 import { patch, put, unstored, type IdGenerator } from './draft.ts';
@@ -52,16 +54,20 @@ export function problem(
 }
 
 /**
- * Resolves networks by key. If a definition has changed, a new network is created beside the old one, which
- * is removed when it has no containers left.
+ * Resolves networks by key. If the kernel would see a changed definition, a new network is created beside the old
+ * one, which is removed when it has no containers left. A command for some services keeps a network that others use.
  * In: the keys that the deployed services use.
  */
 export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>): Resolved {
   const {
     view,
-    deployment: { project },
+    deployment: { project, options: asked, run },
     idGenerator,
   } = context;
+  const isPartial = asked.services.length > 0;
+  // A one-off container is no reason to replace its dependencies for a network.
+  const selected =
+    run === undefined ? select(project, { ...asked, withDependencies: !asked.noDeps }).all : [];
   const ids = new Map<string, string>();
   const changes: Change[] = [];
   const diagnostics: Diagnostic[] = [];
@@ -89,14 +95,20 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
     const existing = own.find((one) => one.key === key && one.name === name);
     const foreign = named.find((one) => one.projectName !== project.name);
     if (existing === undefined && foreign !== undefined) {
+      // A restored copy must not reach its original.
+      const isCopy = recordOf(view, copyRecords, project.name) != null;
       diagnostics.push(
         problem({
+          severity: isCopy ? 'error' : 'warning',
           code: 'CLUSTER_NAME_IN_USE',
-          message: `network ${name} exists and belongs to ${foreign.projectName ?? 'no project'}`,
+          message:
+            `network ${name} exists and belongs to ${foreign.projectName ?? 'no project'}` +
+            (isCopy ? '' : '; it is used unchanged'),
           hint: 'declare it with external: true to use it, or choose another name',
           path: `networks.${key}`,
         }),
       );
+      ids.set(key, foreign.id);
       continue;
     }
     const wanted = networkObject({
@@ -111,20 +123,23 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
       continue;
     }
     if (existing !== undefined && isSameInKernel(existing, wanted)) {
-      changes.push(
-        patch<'network'>(existing, {
-          labels: wanted.labels,
-          isAttachable: wanted.isAttachable,
-          specHash: wanted.specHash,
-        }),
-      );
+      const { driver, options, labels, isAttachable, specHash } = wanted;
+      if (run === undefined)
+        changes.push(patch<'network'>(existing, { driver, options, labels, isAttachable, specHash }));
       ids.set(key, existing.id);
       continue;
     }
-    const others =
-      existing === undefined
-        ? []
-        : servicesUsing(view, 'networks', existing.id).filter((one) => one.projectName !== project.name);
+    const users = existing === undefined ? [] : servicesUsing(view, 'networks', existing.id);
+    const unnamed = users.filter(
+      (one) => one.projectName !== project.name || !selected.includes(one.name),
+    );
+    if (existing !== undefined && isPartial && unnamed.length > 0) {
+      const hint = 'to apply the change, deploy the whole application';
+      diagnostics.push(networkWarning(key, `network ${name} has changed, but stays as it is`, hint));
+      ids.set(key, existing.id);
+      continue;
+    }
+    const others = users.filter((one) => one.projectName !== project.name);
     if (others.length > 0) {
       const applications = [...new Set(others.map((one) => one.projectName))];
       const commands = applications.map((other) => `flotilla compose -p ${other} down`);
@@ -140,11 +155,26 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
       );
       continue;
     }
+    if (unnamed.length > 0)
+      diagnostics.push(
+        networkWarning(key, `network ${name} is made anew, which also replaces ${userNames(unnamed)}`),
+      );
     if (existing !== undefined) changes.push(patch<'network'>(existing, { desired: 'removed' }));
     changes.push(put(wanted));
     ids.set(key, wanted.id);
   }
   return { ids, changes, diagnostics };
+}
+
+function networkWarning(key: string, message: string, hint?: string): Diagnostic {
+  const path = `networks.${key}`;
+  return problem({
+    severity: 'warning',
+    code: 'CLUSTER_NETWORK_IN_USE',
+    message,
+    path,
+    ...(hint && { hint }),
+  });
 }
 
 /** The networks of a restored copy keep it from its original, whichever file defines them. */
@@ -160,8 +190,10 @@ function forCopy(view: View, projectName: string, network: Network): Network {
 
 /** Whether they only differ in ways that containers can't notice. */
 function isSameInKernel(a: NetworkObject, b: NetworkObject): boolean {
-  const text = ({ driver, isInternal, enableIpv6, options, ipam }: NetworkObject): string =>
-    stableText([driver, isInternal, enableIpv6, options, ipam]);
+  const text = (one: NetworkObject): string => {
+    const link = isMacvlan(one) ? one.options : [parseDriverMtu(one.options), isEncrypted(one)];
+    return stableText([isMacvlan(one), link, one.isInternal, one.enableIpv6, one.ipam]);
+  };
   return text(a) === text(b);
 }
 

@@ -47,7 +47,8 @@ import { checkCanaries } from './stacks/stack-canaries.ts';
 import { checkNetworks, checkPorts, checkPreferLocal, checkReloads } from './stack-checks.ts';
 import { resolveFiles } from './stacks/stack-files.ts';
 import { withStackPorts } from './stacks/stack-ports.ts';
-import { checkNames } from './stack-names.ts';
+import { checkNames, withoutTakenNames } from './stack-names.ts';
+import { checkFormerData, isServiceRollback, withLastChange } from './service-change.ts';
 import {
   problem,
   resolveData,
@@ -57,7 +58,7 @@ import {
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './stack-warnings.ts';
-import { isOnBridge } from '../../model/services/service-kinds.ts';
+import { isOfStack, isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
 import { checkRoutes, keptRoutePorts, removedHostWarnings } from './stacks/stack-routes.ts';
@@ -107,17 +108,20 @@ export function decideStack(
 }
 
 function decideCompared(view: View, comparison: Comparison, idGenerator: IdGenerator): StackDecision {
+  const named = withoutTakenNames(view, comparison.deployment);
   const { deployment, warnings } = withoutUnmetConstraints(
     view,
     withChosenPorts(
       view,
-      withStackPorts(view, withManualScale(view, withAutoscaledCounts(view, comparison.deployment))),
+      withStackPorts(view, withManualScale(view, withAutoscaledCounts(view, named.deployment))),
     ),
   );
   const { project, options } = deployment;
   const context: StackContext = { view, deployment, idGenerator };
   const selection = select(project, { services: options.services, withDependencies: !options.noDeps });
+  const untouched = stackServicesBeside(view, deployment);
   const chosen = selection.all
+    .filter((name) => !untouched.includes(name))
     .map((name) => [name, project.services[name]] as const)
     .filter((one): one is readonly [string, Service] => one[1] !== undefined)
     .map(
@@ -179,9 +183,11 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
     ),
     ...refuse(project, selection.all),
     ...warnings,
+    ...named.warnings,
     ...comparison.diagnostics,
     ...checkNodeVersions(view, project, chosen),
     ...checkNames(view, deployment, chosen),
+    ...checkFormerData(view, deployment),
     ...chosen.flatMap(([name, spec]) => refuseReplicas(name, spec, replicasOf(name, spec, options))),
     ...checkNetworks(view, deployment, chosen),
     ...checkPorts(view, deployment, chosen),
@@ -268,6 +274,13 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
       ]),
     ].sort(),
   };
+}
+
+/** The services of a stack, which a one-off container leaves as they are: it may come from other files. */
+function stackServicesBeside(view: View, { project, run }: PreparedDeployment): string[] {
+  return (run === undefined ? [] : servicesOfProject(view, project.name)).flatMap((one) =>
+    isOfStack(one.spec) && one.desired !== 'removed' ? one.name : [],
+  );
 }
 
 /** An optional dependency may have a profile that is not active. */
@@ -366,6 +379,7 @@ function serviceChanges(
     ...((versions?.[name] ?? restores) !== undefined && spec['x-canary'] !== undefined
       ? { isRestored: true }
       : {}),
+    ...(isServiceRollback(context.deployment) ? { isRolledBack: true } : {}),
     ...(places === undefined ? {} : { places }),
     ...withFiles(context.deployment.nodesWithFiles?.get(name) ?? existing?.nodesWithFiles),
     ...keptRoutePorts(existing, version),
@@ -393,7 +407,7 @@ function serviceChanges(
     ...(run?.service === name ? { run: withoutName(run) } : {}),
   };
   const copies = existing === undefined || isKept ? [] : keptCopies(view, existing, defined);
-  const service = { ...defined, ...sparing(copies, version.specHash) };
+  const service = withLastChange(existing, { ...defined, ...sparing(copies, version.specHash) });
   const changes =
     existing !== undefined &&
     isEqual(

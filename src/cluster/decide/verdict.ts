@@ -176,7 +176,7 @@ export function dependencyError({ reason, hint, fact }: Failed): ObjectError {
   return {
     code: 'CLUSTER_DEPENDENCY_FAILED',
     message: `dependency failed to start: ${reason}`,
-    hint: hint ?? 'see flotilla compose logs; to retry: flotilla compose up',
+    hint: hint ?? 'see flotilla compose logs; to retry, deploy again',
     ...(fact && { fact }),
   };
 }
@@ -299,7 +299,11 @@ function healthy(service: ServiceObject, task: TaskObject): Verdict {
   ) {
     if (task.status.health === 'healthy') return holds;
     if (task.status.health === 'unhealthy')
-      return { kind: 'failed', reason: `container ${name} is unhealthy`, hint: healthHint(name) };
+      return {
+        kind: 'failed',
+        reason: `container ${name} is unhealthy`,
+        hint: `the deployment goes on by itself if it recovers; ${healthHint(name)}`,
+      };
     // The image may have its own health check, so only the agent knows that there is none.
     if (task.status.health === 'none' && !hasHealthcheck(service.spec, undefined))
       return {

@@ -1,5 +1,5 @@
 import { inspectRemoteImage } from '../../api/image-transfers.ts';
-import { inspectImage, pinServiceImages, type WantedImage } from '../../api/images.ts';
+import { pinServiceImages, type WantedImage } from '../../api/images.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import { familiarPullName } from '../../base/image-reference.ts';
@@ -18,14 +18,12 @@ import { realClock } from '../../os/real-clock.ts';
 import type { Access } from '../access.ts';
 import { basesOf } from '../build/built-bases.ts';
 import type { DeployEvent, Reporting } from '../events.ts';
-import { imagesToPull, pullWithLogins } from '../images.ts';
+import { imageOnServer, imagesToPull, isOnlyOnServer, pullWithLogins } from '../images.ts';
 import type { LoadedProject } from '../load-project.ts';
 
 /* Asks registries for newer images: daily for the bases that Flotilla has chosen, and for all with `--pull`. */
 
 type Base = { readonly tag: string; readonly platform: string | undefined; readonly isRenewed: boolean };
-
-type ServerImage = { readonly Id: string; readonly RepoDigests: readonly string[] };
 
 const answerMsMax = 10_000;
 
@@ -102,20 +100,6 @@ async function* keepOwnBase(
     : `The base image ${tag} stays at ${known.pin}. To ask for a newer one: flotilla deploy -p ${projectName} --pull`;
   yield { kind: 'note', text };
   return hasMoved ? undefined : known;
-}
-
-async function imageOnServer(name: string, { client }: Access): Promise<ServerImage | null> {
-  try {
-    return await client.call(inspectImage, { name });
-  } catch (error) {
-    if (isAppError(error)) return null;
-    throw error;
-  }
-}
-
-/** Whether an image was built or loaded on the server, so that no registry has to know it. */
-function isOnlyOnServer(tag: string, image: ServerImage | null): boolean {
-  return image !== null && !image.RepoDigests.some((one) => repositoryOf(one) === repositoryOf(tag));
 }
 
 function keptImageWarning(tag: string, error: AppError): DeployEvent {

@@ -1,17 +1,15 @@
 import { isEveryAddress } from '../../base/ports.ts';
 import type { Project } from '../../model/project.ts';
-import { replicasIn } from '../../model/services/service-kinds.ts';
 import type { Contradiction } from './consistency.ts';
 
 /**
- * Finds host ports that several services, or replicas of one, publish. These are warnings, since the file is
+ * Finds host ports that several services publish. These are warnings, since the file is
  * valid as long as only one of them runs. Port ranges and automatic ports never conflict.
  */
 export function findSamePorts(services: Project['services']): Contradiction[] {
   const found: Contradiction[] = [];
   const owners = new Map<string, { readonly name: string; readonly ip: string }[]>();
   for (const [name, service] of Object.entries(services)) {
-    const copies = replicasIn(service);
     service.ports?.forEach((port, index) => {
       if (port.published === undefined || !/^\d+$/.test(port.published) || port.published === '0')
         return;
@@ -28,13 +26,6 @@ export function findSamePorts(services: Project['services']): Contradiction[] {
           path,
           code: 'SPEC_SAME_PORT',
           message: `services \`${other.name}\` and \`${name}\` both publish host port ${key}`,
-          hint,
-        });
-      else if (copies > 1 && port.mode === 'host')
-        found.push({
-          path,
-          code: 'SPEC_SAME_PORT',
-          message: `${copies} replicas of service \`${name}\` publish the same host port ${key}`,
           hint,
         });
       earlier.push({ name, ip });

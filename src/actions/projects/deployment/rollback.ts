@@ -1,4 +1,5 @@
 import { requireDeployable } from '../../../manager/data-lock.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
@@ -35,21 +36,8 @@ export async function* rollback(
   await admitRollback(context, caller, deployment);
   const facts = deployment === null ? noFacts : await factsFor(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
-  if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
-  if (deployment !== null) {
-    const present = new Map(
-      context.queries.services(projectName).map((one) => [one.name, one.specHash]),
-    );
-    const starting = Object.entries(deployment.versions ?? {}).flatMap(([name, { specHash }]) =>
-      present.get(name) === specHash ? [] : name,
-    );
-    await refuseUntrustedLinks(context, deployment, { starting, isDryRun, signal: caller.signal });
-    const { requireFormerImages } = await import('../../images/former-images.ts');
-    const started = Object.entries(deployment.versions ?? {}).flatMap(([name, version]) =>
-      deployment.options.scale[name] === 0 ? [] : { ...version, name },
-    );
-    await requireFormerImages(context, deployment, started);
-  }
+  if (deployment !== null)
+    await checkFormerVersions(context, deployment, { isDryRun, signal: caller.signal });
   const { unrestoredFiles } = await import('../../project-files/unrestored.ts');
   const number =
     deployment?.restores ?? storedRevision(context.queries.view(), projectName, null)?.number ?? 0;
@@ -83,4 +71,28 @@ export async function* rollback(
     if (event.kind === 'done') yield { kind: 'progress', id, status: 'done', ...ending };
     yield event;
   }
+}
+
+/** Throws if the nodes can't run the versions that a rollback brings back. */
+export async function checkFormerVersions(
+  context: ManagerContext,
+  deployment: PreparedDeployment,
+  call: { readonly isDryRun: boolean; readonly signal: AbortSignal },
+): Promise<void> {
+  const { project, options, versions = {} } = deployment;
+  await refuseProxyConflicts(
+    context,
+    { deployment, services: startedServices(deployment) },
+    call.signal,
+  );
+  const present = new Map(context.queries.services(project.name).map((one) => [one.name, one.specHash]));
+  const starting = Object.entries(versions).flatMap(([name, { specHash }]) =>
+    present.get(name) === specHash ? [] : name,
+  );
+  await refuseUntrustedLinks(context, deployment, { ...call, starting });
+  const { requireFormerImages } = await import('../../images/former-images.ts');
+  const started = Object.entries(versions).flatMap(([name, version]) =>
+    options.scale[name] === 0 ? [] : { ...version, name },
+  );
+  await requireFormerImages(context, deployment, started);
 }

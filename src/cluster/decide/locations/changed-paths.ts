@@ -58,6 +58,8 @@ export function pathChanges(view: View, deployment: PreparedDeployment): PathCha
         from: { nodeId: from.nodeId, path: from.source, sinceMs: from.sinceMs },
         to: { nodeId: isOnDeployer ? nodeId : from.nodeId, path: source },
         needsCopy:
+          // On a laptop, the project's directory has the code of a second checkout.
+          (source !== workingDir || isCluster(view)) &&
           (deployment.versions === undefined
             ? from.source.endsWith(tail) && isUnasked(view, deployment, from.source)
             : isSameInFile(formerDirs, from.source, source)) &&

@@ -1,11 +1,16 @@
 import { copyRecords } from '../../../model/backups/records.ts';
-import { copyLabels, isOldCopy, isSetAside, keptName } from '../../../model/data/data-hold.ts';
+import {
+  type AnonymousVolume,
+  copyLabels,
+  isOldCopy,
+  isSetAside,
+  keptName,
+} from '../../../model/data/data-hold.ts';
 import { supports } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
 import { allOf, get, type View, volumesOfProject } from '../../state/view.ts';
-import type { DownOptions } from '../commands.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { standbyNamed, standbysOf } from '../standby/groups.ts';
 import { servicesUsing } from '../users.ts';
@@ -16,17 +21,26 @@ import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './resc
 import { recordedOwner } from '../../../model/access/ownership.ts';
 import { removalRecords } from '../../../model/removed-applications.ts';
 
-export type Dropping = Pick<DownOptions, 'projectName' | 'anonymousVolumes'> & {
+export type Dropping = {
+  readonly projectName: string;
+  /** Those to set aside. Only their nodes know them. */
+  readonly anonymousVolumes?: readonly AnonymousVolume[];
   /** Nobody has asked for the removal, as when a push lacks a service. All anonymous volumes are then kept. */
   readonly isImplicit?: boolean;
 };
 
-/** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
-export function isToSetAside(view: View, volume: VolumeObject): boolean {
-  const { name, nodeId, desired, options, projectName } = volume;
+/** Whether a volume is a plain directory, which its node can rename instead of deleting it. */
+export function canBeSetAside(view: View, volume: VolumeObject): boolean {
+  const { nodeId, desired, options } = volume;
   if (nodeId === null || desired !== 'present' || isOldCopy(volume) || Object.keys(options).length > 0)
     return false;
-  if (!supports(get(view, 'node', nodeId), 'keptVolumes')) return false;
+  return supports(get(view, 'node', nodeId), 'keptVolumes');
+}
+
+/** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
+export function isToSetAside(view: View, volume: VolumeObject): boolean {
+  const { name, projectName } = volume;
+  if (!canBeSetAside(view, volume)) return false;
   return (
     isBeingRemoved(view, projectName) ||
     backupScheduleOf(view, name) !== undefined ||
@@ -46,12 +60,13 @@ export function volumesSetAside(
   view: View,
   changes: readonly Change[],
   ids: IdGenerator,
+  isKept: typeof isToSetAside = isToSetAside,
 ): VolumeObject[] {
   return changes.flatMap((one) => {
     if (one.kind !== 'put' || one.object.kind !== 'volume' || one.object.desired !== 'removed')
       return [];
     const volume = get(view, 'volume', one.object.id);
-    if (volume === undefined || !isToSetAside(view, volume)) return [];
+    if (volume === undefined || !isKept(view, volume)) return [];
     const { name, nodeId, projectName, key } = volume;
     const nodes = allOf(view, 'node').filter(
       ({ id, data = [] }) => id === nodeId || data.some(({ source }) => source === volume.id),
@@ -72,7 +87,15 @@ export function volumesSetAside(
 /** What `down -v` does with the files that restores have replaced: those of a copy go, and the others are named. */
 export function replacedAfterDown(
   view: View,
-  { projectName, removeVolumes, services }: DownOptions,
+  {
+    projectName,
+    removeVolumes,
+    services,
+  }: {
+    readonly projectName: string;
+    readonly removeVolumes: boolean;
+    readonly services: readonly string[];
+  },
 ): { readonly changes: readonly Change[]; readonly left: readonly string[] } {
   if (!removeVolumes || services.length > 0 || isBeingRemoved(view, projectName))
     return { changes: [], left: [] };

@@ -8,6 +8,7 @@ import { perNodes } from '../../state/per-nodes.ts';
 import { get, sortById, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isWantedSlot, sortTasks, wantedSlots, withoutLost } from '../facts.ts';
 import { hasAnonymousVolumes } from '../locations/mounts.ts';
+import { isMisplaced } from '../schedule/misplaced.ts';
 import { presentUpdate } from '../update.ts';
 import { asVersionOf } from '../versions.ts';
 import { isUnproven } from './canary.ts';
@@ -187,6 +188,7 @@ export function waitsForNothing(view: View, service: ServiceObject, task: TaskOb
   return (
     task.restartCount >= service.restartCount &&
     activeNodeIds(view).has(task.nodeId ?? '') &&
+    !isMisplaced(service, task, get(view, 'node', task.nodeId ?? '')) &&
     task.status.error === null &&
     task.joins.length === 0 &&
     moveOf(task).kind === 'none' &&

@@ -13,7 +13,7 @@ import { canResume, presentUpdate } from '../update.ts';
 import { presentVersion } from '../versions.ts';
 import { changeText, type Reader } from '../../../model/services/field-change.ts';
 import { storedNameOf } from '../../../model/services/names.ts';
-import { isOfCompose } from '../../../model/services/service-kinds.ts';
+import { isOfCompose, isOfStack } from '../../../model/services/service-kinds.ts';
 import { undoAction } from '../revisions/code-and-settings.ts';
 import { hasFailed, versionsOf } from '../revisions.ts';
 import { reasonOfWait } from './waiting-update.ts';
@@ -131,10 +131,10 @@ function adviceOf(view: View, service: ServiceObject, update: ServiceUpdate): st
   const project = get(view, 'project', projectName);
   // `service create` makes an application without a directory. Without `--build`, `up` would start the image
   // that has just failed.
-  const command =
-    project?.workingDir === ''
-      ? 'flotilla service update'
-      : `flotilla compose up${spec.build === undefined ? '' : ' --build'}`;
+  const up = isOfStack(spec)
+    ? 'flotilla stack deploy'
+    : `flotilla compose up${spec.build === undefined ? '' : ' --build'}`;
+  const command = project?.workingDir === '' ? 'flotilla service update' : up;
   const isOfPush = project?.release?.commit !== undefined && project.release.state === 'failed';
   const again = isOfPush
     ? 'push or deploy a correction'

@@ -1,0 +1,221 @@
+import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { useWorld } from './use-world.ts';
+import { home, type World } from './world.ts';
+
+// Everyday commands of Compose and Swarm, with the results that they have in Docker.
+let world: World;
+useWorld((made) => void (world = made), 180_000);
+const used: string[] = [];
+afterAll(async () => {
+  for (const name of used.reverse()) await world.run(`compose -p ${name} down -v -t 0`.split(' '));
+}, 120_000);
+
+const idle = 'image: busybox, stop_signal: KILL, command: sleep 1d';
+const server = (text: string) =>
+  `image: busybox, stop_signal: KILL, command: [sh, -c, 'echo ${text} >/home/index.html; exec httpd -f -h /home']`;
+
+/** A directory with these files, in which commands run for an application. */
+function checkout(name: string, files: Record<string, string>) {
+  used.push(name);
+  const cwd = world.project(files);
+  const options = { cwd, env: { COMPOSE_PROJECT_NAME: name } };
+  const run = async (line: string) => {
+    const { code, stdout, stderr } = await world.run(line.split(' '), options);
+    return { code, output: stdout + stderr };
+  };
+  return {
+    cwd,
+    run,
+    ok: async (line: string) => {
+      const { code, output } = await run(line);
+      expect(code, output).toBe(0);
+      return output.trim();
+    },
+    write: (text: string, file = 'compose.yaml') => writeFileSync(join(cwd, file), text),
+  };
+}
+const idOf = async (name: string) =>
+  (await world.run(['ps', '-q', '--filter', `name=${name}$`])).stdout.trim();
+const page = (address: string) =>
+  fetch(`http://${address}`).then(
+    (one) => one.text(),
+    () => 'closed',
+  );
+
+test('ports pass to another address, and between services', async () => {
+  const check = 'healthcheck: {test: "true", interval: 200ms}';
+  const file = (app: string, proxy: string) => `services:
+  app: {${server('app')}, ${check}, ports: ['${app}:80']}
+  proxy: {${server('proxy')}, ports: ['${proxy}:80'], depends_on: [app]}`;
+  const app = checkout('ports', { 'compose.yaml': file('18471', '18472') });
+  await app.ok('compose up -d --wait');
+  for (const [first, second] of [
+    ['127.0.0.1:18471', '18472'],
+    ['18472', '18471'],
+    ['18471', '18472'],
+  ]) {
+    app.write(file(first, second));
+    await app.ok('compose up -d --wait');
+    const pages = [first, second].map((one) => page(`127.0.0.1:${one.slice(-5)}`));
+    expect(await Promise.all(pages)).toEqual(['app\n', 'proxy\n']);
+  }
+  await app.ok('compose stop');
+  await checkout('rival', {
+    'compose.yaml': `services: {web: {${server('rival')}, ports: ['18471:80']}}`,
+  }).ok('compose up -d');
+  expect(await app.run('compose start')).toEqual({
+    code: 1,
+    output: expect.stringContaining('rival-web-1'),
+  });
+  await app.ok('compose -p rival stop');
+  await app.ok('compose -p rival start');
+  await expect.poll(() => page('127.0.0.1:18471')).toBe('rival\n');
+}, 120_000);
+
+test('tests do not run against the version that a failed update has brought back', async () => {
+  const file = (health: string) => `services:
+  web: {${server('web')}, healthcheck: {test: '${health}', interval: 200ms, retries: 1}}
+  tests: {image: busybox, command: echo tested, depends_on: {web: {condition: service_healthy}}}`;
+  const app = checkout('tested', { 'compose.yaml': file('true') });
+  await app.ok('compose up -d --wait web');
+  app.write(file('false'));
+  for (const line of ['compose run --rm -T tests', 'compose up --exit-code-from tests tests']) {
+    const { code, output } = await app.run(line);
+    expect([code, /tested$/m.test(output)], output).toEqual([1, false]);
+  }
+  app.write(file('true'));
+  expect(await app.ok('compose up --exit-code-from tests tests')).toMatch(/tested$/m);
+}, 120_000);
+
+test('`down -v` resets a named service, and spares an inactive profile', async () => {
+  const app = checkout('reset', {
+    'compose.yaml': `services:
+  db: {${idle}, volumes: ['data:/data', 'shared:/shared']}
+  web: {${idle}, volumes: ['shared:/shared']}
+  admin: {${idle}, profiles: [tools], volumes: [/own]}
+volumes: {data: {}, shared: {}}`,
+  });
+  await app.ok('compose --profile tools up -d');
+  await app.ok('compose exec -T db touch /data/row /shared/file');
+  expect(await app.ok('compose down -v db')).toContain('reset_shared is still in use');
+  await app.ok('compose up -d');
+  expect(await app.ok('compose exec -T db find /data /shared -type f')).toBe('/shared/file');
+  const [kept] = /reset_data\.\S+/.exec(await app.ok('volume ls --kept'));
+  expect(await app.ok(`run --rm -v ${kept}:/kept busybox ls /kept`)).toBe('row');
+  const own = await app.ok('inspect -f {{range.Mounts}}{{.Name}}{{end}} reset-admin-1');
+  await app.ok('compose down -v');
+  expect((await app.ok('volume ls -q')).split('\n')).toContain(own);
+  expect(await app.ok('compose ps -a -q')).toBe('');
+}, 120_000);
+
+test('a network is only made anew if the kernel sees the change, and not by a command for one service', async () => {
+  const file = (network: string) =>
+    `services: {db: {${idle}}, web: {${idle}}}\nnetworks: {default: ${network}}`;
+  const app = checkout('nets', { 'compose.yaml': file('{name: devnet}') });
+  await app.ok('compose up -d');
+  const db = await idOf('nets-db-1');
+  app.write(file('{name: devnet, driver: overlay}'));
+  await app.ok('compose up -d');
+  app.write(file('{name: devnet, driver_opts: {com.docker.network.driver.mtu: 1400}}'));
+  for (const line of ['compose run --rm -T --no-deps web true', 'compose up -d web'])
+    expect(await app.ok(line)).toContain('network devnet has changed, but stays');
+  expect(await idOf('nets-db-1')).toBe(db);
+  await app.ok('compose up -d');
+  expect(await app.ok('compose exec -T db cat /sys/class/net/eth0/mtu')).toBe('1400');
+  const other = checkout('guest', {
+    'compose.yaml': `services: {tool: {${idle}}}\nnetworks: {default: {name: devnet}}`,
+  });
+  expect(await other.ok('compose up -d')).toContain('belongs to nets');
+  await other.ok('compose exec -T tool nslookup -type=a db.');
+}, 120_000);
+
+test('a container name passes to another service', async () => {
+  const file = (first: string, second: string) =>
+    `services: {a: {${idle}, hostname: a, container_name: ${first}}, b: {${idle}, hostname: b, container_name: ${second}}}`;
+  const app = checkout('names', { 'compose.yaml': file('left', 'right') });
+  await app.ok('compose up -d');
+  app.write(file('right', 'left'));
+  await app.ok('compose up -d');
+  expect(await app.ok('exec left hostname')).toBe('b');
+});
+
+test('`watch` repairs a container that has crashed', async () => {
+  const app = checkout('watched', {
+    'src/main.sh': 'exec sleep 1d',
+    Dockerfile: 'FROM busybox\nCOPY src /app\nCMD ["sh", "/app/main.sh"]',
+    'compose.yaml':
+      'services: {app: {build: ., stop_signal: KILL, develop: {watch: [{path: src, target: /app, action: sync+restart}]}}}',
+  });
+  const watch = spawn(join(home, 'bin/flotilla'), ['compose', '-p', 'watched', 'watch'], {
+    cwd: app.cwd,
+    env: world.env,
+  });
+  onTestFinished(() => void watch.kill('SIGKILL'));
+  let shown = '';
+  watch.stderr.on('data', (chunk) => (shown += chunk));
+  await expect.poll(() => shown, { timeout: 60_000 }).toContain('Watch enabled');
+  app.write('exit 1', 'src/main.sh');
+  await expect.poll(() => app.ok('compose ps -a')).toContain('Exited (1)');
+  app.write('echo fixed; exec sleep 1d', 'src/main.sh');
+  await expect.poll(() => app.ok('compose logs')).toContain('fixed');
+});
+
+const stack = {
+  'compose.yaml': `services:
+  db: {${idle}, volumes: ['data:/data'], container_name: the-db}
+  api: {${idle}, depends_on: [db]}
+volumes: {data: {}}`,
+  'compose.override.yaml': "services: {db: {ports: ['18473:5432']}}",
+};
+
+test('a stack stays one beside `compose run`, `kill` and `rm`, and `down -v` keeps its rows', async () => {
+  const app = checkout('shop', stack);
+  await app.ok('stack deploy -c compose.yaml --detach=false shop');
+  const state = async () => [await idOf('the-db'), await app.ok('service inspect -f {{.Spec}} shop_db')];
+  const before = await state();
+  await app.ok('compose run --rm -T api true');
+  expect(await state()).toEqual(before);
+  for (const line of ['kill shop-api-1', 'rm -f shop-api-1']) {
+    const former = await idOf('shop-api-1');
+    await app.ok(line);
+    await expect.poll(async () => ![former, ''].includes(await idOf('shop-api-1'))).toBe(true);
+  }
+  expect(await app.ok('stop shop-api-1')).toContain('stays stopped');
+  expect(await checkout('twin', stack).ok('stack deploy -c compose.yaml twin')).toContain(
+    'ignoring it for service db',
+  );
+  await app.ok('exec the-db touch /data/row');
+  await app.ok('compose down -v');
+  const [kept] = /shop_data\.\S+/.exec(await app.ok('volume ls --kept'));
+  expect(await app.ok(`run --rm -v ${kept}:/kept busybox ls /kept`)).toBe('row');
+}, 120_000);
+
+test('`service rollback` undoes the last change, and needs the former secret', async () => {
+  const app = checkout('my', { key: 'text' });
+  const shown = (format: string) => app.ok(`service inspect -f ${format} my`);
+  await app.ok('secret create first key');
+  await app.ok(
+    'service create --name my -e RELEASE=1 --secret first --host h:192.0.2.1 --stop-signal KILL busybox sleep 1d',
+  );
+  await app.ok('service update --env-add RELEASE=2 --secret-rm first --host-rm h my');
+  await app.ok('secret rm first');
+  expect(await app.run('service rollback my')).toEqual({
+    code: 1,
+    output: expect.stringContaining('secret first'),
+  });
+  const definition = () =>
+    shown('{{.Spec.TaskTemplate.ContainerSpec}}{{.Spec.TaskTemplate.Resources}}{{.Spec.Mode}}');
+  const before = await definition();
+  expect(before).not.toContain('192.0.2.1');
+  for (const change of ['update --limit-memory 50M my', 'scale my=2', 'update --force my']) {
+    await app.ok(`service ${change}`);
+    await app.ok('service rollback my');
+    expect([await definition(), await shown('{{.UpdateStatus.State}}')]).toEqual([
+      before,
+      'rollback_completed',
+    ]);
+  }
+}, 120_000);
