@@ -3,6 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { Context } from '../context.ts';
 import { limits } from '../../base/limits.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { firstOf } from '../../base/units.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
@@ -68,6 +69,11 @@ export async function outdatedCopies(context: Context, projectName: string): Pro
     if (found?.digest != null && found.digest !== deployed) changed.push(mountName(path, workingDir));
   }
   if (changed.length === 0) return [];
+  const files =
+    queries.get('project', projectName)?.configFiles.map((one) => `-c ${shellWord(one)}`) ?? [];
+  const command = revision.source.isStack
+    ? `flotilla stack deploy ${files.join(' ')} ${projectName}`
+    : 'flotilla compose up -d';
   return [
     {
       id: `application/${projectName}/copies-outdated`,
@@ -79,7 +85,7 @@ export async function outdatedCopies(context: Context, projectName: string): Pro
       projectName,
       sinceMs: clock.nowMs(),
       cause: `the containers of ${projectName} have a copy of ${firstOf(changed)}, which has changed since`,
-      fix: `to deploy the change, run this in ${workingDir}: flotilla compose up -d`,
+      fix: `to deploy the change, run this in ${workingDir}: ${command}`,
     },
   ];
 }

@@ -2,6 +2,7 @@ import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedLogins } from '../images/image-transfers.ts';
+import { outdatedCopies } from '../project-files/in-place.ts';
 import { up } from './deployment/up.ts';
 import { servicePut, type ServicePut } from '../../cluster/decide/docker-clients/service-put.ts';
 
@@ -15,7 +16,7 @@ type Options = {
  * Stores the definition of one service, and follows the change. Errors: those of `up`; CLUSTER_VERSION_OUTDATED if
  * somebody else has changed the service in the meantime.
  */
-export function writeService(
+export async function* writeService(
   context: ManagerContext,
   caller: Caller,
   { goal, resolveImage, logins, ...wanted }: ServicePut & Options,
@@ -24,7 +25,10 @@ export function writeService(
   const deployment = servicePut(queries.view(), wanted);
   // The files of the application stay where they are.
   const nodeId = queries.get('project', wanted.projectName)?.nodeId ?? caller.nodeId;
-  return up(
+  // A forced update brings the deployed files again, and not those that have been edited since.
+  for (const { cause, fix } of wanted.isForced ? await outdatedCopies(context, wanted.projectName) : [])
+    yield { kind: 'warning', code: 'CLI_REMOTE_MOUNT', message: `${cause}; ${fix}` };
+  yield* up(
     context,
     { ...caller, nodeId, logins },
     {

@@ -145,7 +145,10 @@ async function start(
     ...(streams === null ? {} : { outputs: new Set([...streams].filter((one) => one !== 'stdin')) }),
     detachKeys: detachKeys(text(options['detachKeys']) ?? defaultDetachKeys),
     isProxying: isAttached && !isTty && options['sigProxy'] !== false,
-    isShown: (event) => isPull(event) && options['quiet'] !== true,
+    isShown: (event) =>
+      event.kind === 'warning'
+        ? event.code === 'CLUSTER_TIED_TO_NODE'
+        : isPull(event) && options['quiet'] !== true,
     onContainer: ({ id }) => {
       if (cidPath !== null) writeFresh(cidPath, id);
       if (!isAttached) context.out.write(`${id}\n`);

@@ -100,3 +100,51 @@ test('the same file rolls the new image out, and then changes nothing', async ()
   await manager.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d'], { input });
   expect(await containers()).toBe(before);
 }, 240_000);
+
+test('a tag that has moved is also rolled out with `build`, unless the image was built here', async () => {
+  const cwd = join(manager.dir, 'site');
+  mkdirSync(cwd);
+  const site = {
+    image,
+    build: '.',
+    command: 'sleep 1d',
+    stop_signal: 'KILL',
+    depends_on: ['of-another-file'],
+    volumes: ['./conf:/conf:ro'],
+    deploy: { placement: { constraints: ['node.role==manager'] } },
+  };
+  writeFileSync(join(cwd, 'stack.yaml'), JSON.stringify({ services: { site } }));
+  writeFileSync(join(cwd, 'Dockerfile'), 'FROM busybox\nENV VERSION=own\n');
+  writeFileSync(join(cwd, 'conf'), 'first');
+  const deployed = async () => {
+    await manager.ok(['stack', 'deploy', '--detach=false', '-c', 'stack.yaml', 'built'], { cwd });
+    return manager.ok(['exec', 'built-site-1', 'sh', '-c', 'echo $VERSION']);
+  };
+  for (const version of [7, 8]) {
+    await publish(version);
+    expect(await deployed()).toBe(`${version}\n`);
+  }
+  await manager.ok(['build', '-q', '-t', image, cwd]);
+  expect(await deployed()).toBe('own\n');
+  writeFileSync(join(cwd, 'conf'), 'edited');
+  expect((await manager.run(['service', 'update', '--force', 'built_site'])).stderr).toMatch(
+    /has changed since; .*flotilla stack deploy -c \S+stack.yaml built/,
+  );
+}, 240_000);
+
+test('`run` says on which node its path is', async () => {
+  const remote = (await worker.ok(['volume', 'ls', '-q']))
+    .split('\n')
+    .find((one) => /^data-\d$/.test(one));
+  const { stderr } = await manager.run([
+    'run',
+    '--rm',
+    '-v',
+    `${remote}:/data`,
+    '-v',
+    `${worker.dir}:/out`,
+    'busybox',
+    'true',
+  ]);
+  expect(stderr).toContain(`${worker.dir} is a path on that node`);
+}, 120_000);
