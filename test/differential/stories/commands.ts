@@ -1,7 +1,7 @@
 import { pick, type Step } from '../steps.ts';
 import { chance, type Drawing, ports, servicesOf } from './edits.ts';
 import { repository } from './registry.ts';
-import { checkoutOf, hasBrokenVersion, projectOf } from './workspace.ts';
+import { checkoutOf, projectOf } from './workspace.ts';
 
 // The commands and flags are those of `docker compose --help`, `docker stack --help` and `docker service --help`.
 
@@ -20,7 +20,13 @@ export function deployment(drawing: Drawing): Step {
       '--resolve-image changed',
       '--resolve-image never',
     ]);
-    return words('stack deploy', files, flags, projectOf(workspace));
+    return words(
+      'stack deploy',
+      files,
+      flags,
+      chance(random, 40) ? '--detach=false' : '',
+      projectOf(workspace),
+    );
   }
   const name = pick(random, servicesOf(drawing));
   const build = JSON.stringify(model).includes('./src') && chance(random, 60) ? '--build' : '';
@@ -55,6 +61,13 @@ export function deployment(drawing: Drawing): Step {
 
 /** Any other command that changes something. `version` is new in this story. */
 export function command(drawing: Drawing, version: number): Step {
+  const drawn = Array.from({ length: chance(drawing.random, 65) ? 8 : 1 }, () =>
+    anyCommand(drawing, version),
+  );
+  return drawn.find((one) => drawing.theme.commands.test(one)) ?? drawn[0];
+}
+
+function anyCommand(drawing: Drawing, version: number): Step {
   const { random, kind } = drawing;
   if (chance(random, 18)) return containerCommand(drawing);
   return kind === 'compose' || chance(random, 12)
@@ -91,7 +104,18 @@ function composeCommand(drawing: Drawing): Step {
       name,
       pick(random, ['true', 'true', 'false']),
     );
-  if (kind === 'swarm') return words('compose', run());
+  if (kind === 'swarm')
+    return words(
+      'compose',
+      pick(random, [
+        run().replace('--build', ''),
+        `run -T --rm ${name} true`,
+        'pull',
+        'down',
+        'up -d',
+        `restart ${name}`,
+      ]),
+    );
   return words(
     compose(drawing),
     pick(random, [
@@ -169,21 +193,16 @@ function swarmCommand(drawing: Drawing, version: number): Step {
         `--secret-add source=${stack}_token,target=token`,
       ]),
     ]);
-  // Docker's client waits for ever for a service that doesn't converge.
-  const detach = hasBrokenVersion(workspace) || chance(random, 85) ? '-d' : '';
-  const update = (): Step => words('service update -d', change(), service);
+  const detach = chance(random, 70) ? '-d' : '';
+  const update = (): Step => words('service update', detach, change(), service);
   return pick(random, [
     update(),
     update(),
     update(),
     update(),
-    words(
-      'service scale',
-      service.endsWith('_init') ? '-d' : detach,
-      `${service}=${pick(random, [0, 1, 2, 3])}`,
-    ),
+    words('service scale', detach, `${service}=${pick(random, [0, 1, 2, 3])}`),
     `service scale -d ${service}=${pick(random, [0, 2])}`,
-    `service rollback -d ${service}`,
+    words('service rollback', detach, service),
     pick(random, [`service rollback -d ${service}`, `service update -d --rollback ${service}`]),
     `service rm ${pick(random, [service, service, 'solo'])}`,
     words(

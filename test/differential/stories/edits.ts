@@ -1,9 +1,15 @@
 import { type Random, randomBelow } from '../../../src/base/random.ts';
 import { pick, type Step } from '../steps.ts';
+import type { EditName, Theme } from './themes.ts';
 import { checkoutOf, isBroken, type Workspace } from './workspace.ts';
 
 export type Kind = 'compose' | 'swarm';
-export type Drawing = { readonly random: Random; readonly kind: Kind; readonly workspace: Workspace };
+export type Drawing = {
+  readonly random: Random;
+  readonly kind: Kind;
+  readonly theme: Theme;
+  readonly workspace: Workspace;
+};
 
 /** A service only depends on those before it, so there is no cycle. */
 export const serviceNames = ['db', 'init', 'cache', 'api', 'web', 'worker'];
@@ -138,17 +144,18 @@ function suitable(drawing: Drawing, name: string, [path, , values]: Key): readon
 
 /** `now` returns the drawing after the steps so far. */
 export function* newService(now: () => Drawing, name: string): Generator<Step> {
-  const { random, kind } = now();
+  const { random, kind, theme } = now();
+  const has = (key: string, percent: number): boolean =>
+    chance(random, theme.keys.test(key) ? Math.max(percent, key === 'profiles' ? 35 : 75) : percent);
   const source =
-    kind === 'compose' && chance(random, 30)
+    kind === 'compose' && has('build', 12)
       ? 'build: ./src'
-      : `image: ${pick(random, ['1', '1', 'latest'])}`;
+      : `image: ${has('latest', 25) ? 'latest' : 1}`;
   const once = kind === 'swarm' ? ', deploy: {restart_policy: {condition: on-failure}}' : '';
   yield `set ${name} {${source}${name === 'init' ? `, environment: {JOB: 1}${once}` : ''}}`;
   for (const key of keysOf(now(), name)) {
     const values = suitable(now(), name, key);
-    if (values.length > 0 && chance(random, key[1]))
-      yield `set ${name}.${key[0]} ${pick(random, values)}`;
+    if (values.length > 0 && has(key[0], key[1])) yield `set ${name}.${key[0]} ${pick(random, values)}`;
   }
 }
 
@@ -159,22 +166,33 @@ export function* edit(now: () => Drawing, version: number): Generator<Step> {
   const names = servicesOf(drawing);
   const name = pick(random, names);
   const free = serviceNames.filter((one) => !names.includes(one) && one !== 'init');
-  const roll = randomBelow(random, 100);
-  if (roll < 15) yield `set ${name}.environment.VERSION ${version}`;
-  else if (roll < 40) yield* pick(random, newContents(drawing, version));
-  else if (roll < 58) yield* breakage(drawing, name, version);
-  else if (roll < 64) yield* handOver(drawing, name);
-  else if (roll < 68 && free.length > 0) yield* newService(now, pick(random, free));
-  else if (roll < 73 && free.length > 0 && name !== 'init') yield `move ${name} ${pick(random, free)}`;
-  else if (roll < 77 && names.length > 2) yield `unset ${name}`;
-  else if (roll < 85) yield declaration(drawing);
-  else {
-    const key = pick(random, keysOf(drawing, name));
-    const values = suitable(drawing, name, key);
-    const isSet = valueAt(drawing, name, key[0]) !== undefined;
-    if (values.length === 0 || (isSet && chance(random, 40))) yield `unset ${name}.${key[0]}`;
-    else yield `set ${name}.${key[0]} ${pick(random, values)}`;
-  }
+  const edits: Record<EditName, () => Iterable<Step>> = {
+    variable: () => [`set ${name}.environment.VERSION ${version}`],
+    content: () => pick(random, newContents(drawing, version)),
+    // What others depend on comes first, and its failure has more consequences.
+    breakage: () =>
+      breakage(drawing, pick(random, [name, names.includes('init') ? 'init' : names[0]]), version),
+    handOver: () => handOver(drawing, name),
+    addition: () => (free.length > 0 ? newService(now, pick(random, free)) : []),
+    renaming: () => (free.length > 0 && name !== 'init' ? [`move ${name} ${pick(random, free)}`] : []),
+    removal: () => (names.length > 2 ? [`unset ${name}`] : []),
+    declaration: () => [declaration(drawing)],
+    key: () => [keyChange(drawing, name)],
+  };
+  const any = ['variable', 'content', 'content', 'breakage', 'key', ...Object.keys(edits)];
+  yield* edits[pick(random, chance(random, 65) ? drawing.theme.edits : any)]();
+}
+
+function keyChange(drawing: Drawing, name: string): Step {
+  const { random, theme } = drawing;
+  const all = keysOf(drawing, name);
+  const themed = all.filter(([path]) => theme.keys.test(path));
+  const key = pick(random, themed.length > 0 && chance(random, 65) ? themed : all);
+  const values = suitable(drawing, name, key);
+  const isSet = valueAt(drawing, name, key[0]) !== undefined;
+  return values.length === 0 || (isSet && chance(random, 40))
+    ? `unset ${name}.${key[0]}`
+    : `set ${name}.${key[0]} ${pick(random, values)}`;
 }
 
 /** New versions of what the services use. */

@@ -67,6 +67,15 @@ export const intended: readonly Intended[] = [
       aspect === 'state' && isDeployment(turn) && wasScaled(turn, service),
   },
   {
+    // Docker's builds get other IDs in another directory, and in `watch`.
+    quote: "The directory, the name of the compose file and the manager don't count as changes.",
+    explains: ({ aspect, service, ours }, turn) =>
+      aspect === 'identity' &&
+      ours.includes('kept') &&
+      containersOf(turn.ours.after, service).some((one) => 'BUILT' in one.variables) &&
+      hasEdited(turn, /^cd |watch.* &$/),
+  },
+  {
     quote: 'They are removed too, so that nothing is left.',
     explains: ({ ours, service }, { step, earlier }) =>
       verbOf(step) === 'compose down' &&

@@ -73,13 +73,20 @@ function isComparable(turn: Turn): boolean {
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
-  if (!isComparable(turn)) return [];
+  // A sound deployment has to work from any state.
+  const isRefused =
+    /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
+    turn.docker.code === 0 &&
+    turn.ours.code !== 0;
+  const isCompared = (one: Finding): boolean =>
+    isComparable(turn) || (isRefused && one.aspect === 'exit');
   // Once the engines have parted, their volumes may have other marks for good.
   const hasParted = former.some((one) =>
     differencesOf(one).some(({ aspect }) => /^(?:state|volumes|data)$/.test(aspect)),
   );
   return differencesOf(turn).filter(
     (one) =>
+      isCompared(one) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );

@@ -10,8 +10,8 @@ export function violationsOf(turn: Turn): Finding[] {
     ...changesOnlyWhatItNames(turn, outcome),
     ...hasHappened(turn, outcome),
   ];
-  // What Docker does too is a rule of the command that these checks don't know.
-  const ofDocker = check(turn.docker);
+  // What Docker does too is a rule of the command that these checks don't know. Docker was not asked to wait.
+  const ofDocker = turn.step.includes('--detach=false') ? [] : check(turn.docker);
   const isOwn = ({ aspect, service }: Finding): boolean =>
     !ofDocker.some((one) => one.aspect === aspect && one.service === service);
   return [...check(turn.ours).filter(isOwn), ...stillServes(turn)];
@@ -117,8 +117,8 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
   const { step, workspace } = turn;
   const isStack = step.startsWith('stack ');
   const isSound = !hasBrokenVersion(workspace);
-  // A stack's deployment only says that it has begun.
-  if (isStack && !isSound) return [];
+  // A detached deployment only says that it has begun.
+  if (isStack && !isSound && !step.includes('--detach=false')) return [];
   const { model, override, files } = checkoutOf(workspace);
   const name = service.replace(/^[^_]+_/, '');
   const { environment, image, build, env_file, secrets, configs, deploy } = model.services[name];

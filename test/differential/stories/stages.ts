@@ -41,7 +41,7 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
     registry: await startRegistry(opened, docker.network),
     pathOf: (dir) => docker.folder(join('story', dir)),
     start: (dir, args) => {
-      const [file, ...rest] = [...docker.enter(join('story', dir)), 'docker', ...args];
+      const [file, ...rest] = [...docker.enter(join('story', dir)), 'docker', ...detached(args)];
       return spawn(file, rest, {
         detached: true,
         env: { PATH: process.env['PATH'], HOME: '/root', ...thrifty },
@@ -51,6 +51,12 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
     clear: () => removeAll(api, kind),
   };
   return opened.adopt(stage, (one) => one.clear());
+}
+
+/** Docker's client waits five seconds for each service, and for ever for one that fails. The record waits instead. */
+function detached(args: readonly string[]): string[] {
+  const canWait = args[0] === 'service' && /^(?:update|scale|rollback)$/.test(args[1]);
+  return canWait ? args.toSpliced(2, 0, '-d') : args.filter((one) => one !== '--detach=false');
 }
 
 /** `flotilla`: the command of a release, instead of this checkout's. */

@@ -12,6 +12,7 @@ import {
   serviceNames,
   servicesOf,
 } from './edits.ts';
+import { themes } from './themes.ts';
 import { checkoutOf, edited, emptyWorkspace, hasBrokenVersion } from './workspace.ts';
 
 const rounds = 7;
@@ -19,9 +20,10 @@ const rounds = 7;
 /** The same kind and seed give the same steps. */
 export function storyOf(kind: Kind, seed: number): Step[] {
   const random = seededRandom(seed);
+  const theme = themes[seed % themes.length];
   const steps: Step[] = [];
   let workspace = emptyWorkspace;
-  for (const step of stepsOf(() => ({ random, kind, workspace }))) {
+  for (const step of stepsOf(() => ({ random, kind, theme, workspace }))) {
     steps.push(step);
     workspace = edited(workspace, step);
   }
@@ -29,10 +31,13 @@ export function storyOf(kind: Kind, seed: number): Step[] {
 }
 
 function* stepsOf(now: () => Drawing): Generator<Step> {
-  const { random, kind } = now();
-  const count = pick(random, [2, 2, 2, 3, 3, 3, 4, 6]);
+  const { random, kind, theme } = now();
+  const count = pick(random, [2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, 6]);
   const names = [...serviceNames];
-  while (names.length > count) names.splice(randomBelow(random, names.length), 1);
+  while (names.length > count) {
+    const index = randomBelow(random, names.length);
+    if (names[index] !== 'init' || !theme.keys.test('job')) names.splice(index, 1);
+  }
   for (const name of names) yield* newService(now, name);
   yield kind === 'compose' ? 'compose up -d' : deployment(now());
   for (let version = 2; version < 2 + rounds; version += 1) yield* round(now, version);
@@ -40,14 +45,16 @@ function* stepsOf(now: () => Drawing): Generator<Step> {
 }
 
 function* round(now: () => Drawing, version: number): Generator<Step> {
-  const { random, kind, workspace } = now();
+  const { random, kind, theme, workspace } = now();
   const roll = randomBelow(random, 100);
   if (hasBrokenVersion(workspace) && chance(random, 70)) {
-    if (chance(random, 50)) yield 'reboot';
+    yield chance(random, 60) ? 'reboot' : command(now(), version);
     yield* repair(now(), version);
     yield deployment(now());
-  } else if (roll < 45) {
-    for (let left = pick(random, [1, 1, 2, 3]); left > 0; left -= 1) yield* edit(now, version);
+  } else if (kind === 'compose' && chance(random, theme.keys.test('watch') ? 35 : 4))
+    yield* foreground(now(), version);
+  else if (roll < 45) {
+    for (let left = pick(random, [1, 1, 1, 2]); left > 0; left -= 1) yield* edit(now, version);
     if (chance(random, 20)) yield command(now(), version);
     else if (kind === 'compose' && chance(random, 8)) yield `interrupt ${deployment(now())}`;
     else yield deployment(now());
@@ -60,7 +67,6 @@ function* round(now: () => Drawing, version: number): Generator<Step> {
     if (chance(random, 50)) yield* edit(now, version);
     yield deployment(now());
   } else if (roll < 62) yield pick(random, ['restart-daemon', 'reboot']);
-  else if (roll < 72 && kind === 'compose') yield* foreground(now(), version);
   else yield command(now(), version);
 }
 

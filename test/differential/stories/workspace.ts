@@ -113,11 +113,14 @@ const quickCheck = {
   start_interval: '200ms',
 };
 
-/** Writes out the short forms of `image` and `healthcheck`, and drops references to missing services. */
+/** Writes out the short forms of `image` and `healthcheck`, and drops references to missing or inactive services. */
 function completed(name: string, services: any): any {
   const { image, healthcheck, environment, depends_on, network_mode, volumes_from, ...rest } =
     services[name];
-  const isThere = (other: string): boolean => other.replace('service:', '') in services;
+  const isThere = (reference: string): boolean => {
+    const other = services[reference.replace('service:', '')];
+    return other !== undefined && (other.profiles === undefined || rest.profiles !== undefined);
+  };
   return {
     image: image === undefined ? undefined : `${repository}:${image}`,
     environment: { NAME: name, VERSION: 1, ...environment },
