@@ -1,5 +1,5 @@
 import type { Difference } from './differences.ts';
-import { containersOf, type Turn, verbOf, wasScaled } from './turn.ts';
+import { containersOf, serves, type Turn, verbOf, wasScaled } from './turn.ts';
 import { hasBrokenVersion, isBroken } from './workspace.ts';
 
 export type Intended = {
@@ -76,7 +76,37 @@ export const intended: readonly Intended[] = [
       hasEdited(turn, /^cd |watch.* &$/),
   },
   {
-    quote: 'They are removed too, so that nothing is left.',
+    quote: 'Its named volumes are [kept for a week]',
+    explains: ({ aspect }, { step }) => aspect === 'volumes' && /down -v \w/.test(step),
+  },
+  {
+    quote: '`down -v` and a volume that another project has created',
+    explains: ({ aspect, docker, ours }, turn) =>
+      aspect === 'volumes' &&
+      turn.step.includes('down -v') &&
+      ours.length > docker.length &&
+      hasEdited(turn, /^cd other/),
+  },
+  {
+    quote: 'A running service is updated.',
+    explains: ({ aspect, docker, service }, { step, ours }) =>
+      /compose create|--no-start/.test(step.replace('--profile tools ', '')) &&
+      aspect === 'state' &&
+      docker.includes('created') &&
+      serves(ours.before, service),
+  },
+  {
+    quote: 'A command for some services keeps it if others use it, and warns.',
+    explains: ({ aspect }, turn) =>
+      aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/),
+  },
+  {
+    quote: 'A container that you `stop` stays stopped.',
+    explains: ({ service }, { step, ours }) =>
+      step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
+  },
+  {
+    quote: 'They are removed too, but keep their volumes.',
     explains: ({ ours, service }, { step, earlier }) =>
       verbOf(step) === 'compose down' &&
       (service === '' || ours === '') &&

@@ -62,7 +62,7 @@ function containerOf(inspected: any): Container {
   const ofCompose = `${label('compose.project')}_${label('compose.service')}`;
   const pid = State.Status === 'running' || State.Status === 'paused' ? State.Pid : 0;
   const read = (path: string): string => readOfProcess(pid, `root${path}`).trim();
-  const variables: string[] = pid === 0 ? Config.Env : readOfProcess(pid, 'environ').split('\0');
+  const variables: string[] = readOfProcess(pid, 'environ').match(/[^\0]+/g) ?? Config.Env;
   const dirs = pid === 0 ? [] : dataDirs.filter((dir) => existsSync(`/proc/${pid}/root${dir}`));
   return {
     id: Id.slice(0, 12),
