@@ -250,3 +250,15 @@ test('a container leaves a node that has lost the label which it needs', () => {
     ['node2', 'running'],
   ]);
 });
+
+test.for(['service_started', 'service_healthy'] as const)(
+  'a reboot restarts a service although it leaves its dependency stopped: %s',
+  (condition) => {
+    const world = worldWith({ db: { health: 'healthy' } });
+    const web = service({ image: 'web', restart: 'always', depends_on: dependsOn({ db: condition }) });
+    up(world, { db: service({ image: 'db', ...check }), web });
+    world.reboot();
+    world.settle();
+    expect(serving(world)).toBe('web');
+  },
+);

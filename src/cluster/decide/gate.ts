@@ -49,7 +49,8 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
     const crowded = crowdedSlots(tasks);
     const inTurn = preStartTurns(service, tasks);
     const verdictFor = (task: TaskObject): Verdict => {
-      const restart = verdict.kind === 'failed' ? restartOf(service, task) : null;
+      const restart =
+        service.desired === 'running' && verdict.kind !== 'holds' ? restartOf(service, task) : null;
       return restart === null ? verdict : verdictOfRestart(project, service, restart);
     };
     for (const task of tasks.filter(isWaiting))

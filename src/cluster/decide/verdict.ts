@@ -3,6 +3,7 @@ import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import {
+  isAtRest,
   isCurrent,
   isLeaving,
   standingTasks,
@@ -58,8 +59,8 @@ export function verdictOf(
 }
 
 /**
- * The same for a container that only starts again. It waits for its dependencies, but a failed migration or update
- * doesn't hold it back. A former version ignores all failures, because it may not even have these dependencies.
+ * The same for a container that only starts again. It waits for the dependencies that start, too. A failed migration
+ * or update doesn't hold it back. A former version ignores all failures, because it may not even have these dependencies.
  */
 export function verdictOfRestart(
   project: ProjectGraph,
@@ -73,6 +74,9 @@ export function verdictOfRestart(
     return restart === 'former' || condition === 'service_completed_successfully' || isUpdated;
   };
   const ofEdges = needsOf(project, service).map((edge) => {
+    const tasks = project.tasks.get(edge.to) ?? [];
+    // Only a command starts this dependency again.
+    if (tasks.length > 0 && tasks.every((task) => isAtRest(project.view, task))) return holds;
     const verdict = verdictOfEdge(project, edge);
     return verdict.kind === 'failed' && isIgnored(edge) ? holds : verdict;
   });
