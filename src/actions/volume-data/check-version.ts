@@ -6,7 +6,7 @@ import type { Command } from '../data-steps/command.ts';
 import { readPostgresVersions } from '../projects/harm-facts.ts';
 
 /**
- * Refuses to give a healthy container of the official PostgreSQL the files of another major version.
+ * Refuses to give an added PostgreSQL, or a healthy container of the official one, the files of another major version.
  * Call it when the node has received the files for the volume `name`. Errors: CLUSTER_DATABASE_VERSION.
  */
 export async function checkVersion(
@@ -14,30 +14,37 @@ export async function checkVersion(
   hold: Hold,
   { name, nodeId }: { readonly name: string; readonly nodeId: string },
 ): Promise<void> {
-  const service = hold
-    .tasks()
-    .filter(({ status }) => status.state === 'running' && ['none', 'healthy'].includes(status.health))
-    .flatMap((one) => context.queries.get('service', one.serviceId) ?? [])
-    .find(({ spec }) => officialTagOf(spec) !== null);
-  if (service === undefined) return;
+  const [server] = hold.tasks().flatMap(({ serviceId, status }) => {
+    const service = context.queries.get('service', serviceId);
+    const tag = service && officialTagOf(service.spec);
+    if (service === null || tag === null) return [];
+    const isHealthy = status.state === 'running' && ['none', 'healthy'].includes(status.health);
+    const isAdded = addedDatabaseOf(service.name, service.spec) !== null;
+    return isHealthy || isAdded ? { service, tag, isHealthy, isAdded } : [];
+  });
+  if (server === undefined) return;
+  const { service, tag, isHealthy, isAdded } = server;
   const versionsIn = async (incomingId?: string): Promise<string[]> => {
     const asked = { nodes: [nodeOf(nodeId)], signal };
     const found = await readPostgresVersions(context, { source: name, incomingId }, asked);
     return found.map(([, version]) => version);
   };
-  const present = await versionsIn();
+  // The files of a server that doesn't run say nothing about its version.
+  const present = isHealthy ? await versionsIn() : (/^\d\d/.exec(tag) ?? []);
   const next = present.length === 0 ? [] : await versionsIn(hold.id);
-  if (next.length === 0 || next.some((one) => present.includes(one))) return;
+  if (next.length === 0 || next.some((one) => present.some((own) => own === one))) return;
   const app = `-p ${service.projectName}`;
   const way =
-    addedDatabaseOf(service.name, service.spec) != null && Number(next[0]) > Number(present[0])
-      ? `run \`flotilla database upgrade ${app} --to ${next[0]}\``
+    isAdded && Number(next[0]) > Number(present[0])
+      ? `${isHealthy ? '' : 'start the database and '}run \`flotilla database upgrade ${app} --to ${next[0]}\``
       : `restore a backup of that version from \`flotilla backup snapshots ${app}\``;
   throw new AppError({
     code: 'CLUSTER_DATABASE_VERSION',
     message: `${service.name} runs PostgreSQL ${present[0]}, which can't read these files of version ${next[0]}`,
     hint:
-      `first ${way}, and then repeat this command; ` +
-      `to change the image by hand instead, first stop the database: flotilla app stop ${app} ${service.name}`,
+      `first ${way}, and then repeat this command` +
+      (isAdded
+        ? ''
+        : `; to change the image by hand instead, first stop the database: flotilla app stop ${app} ${service.name}`),
   });
 }

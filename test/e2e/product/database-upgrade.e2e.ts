@@ -117,6 +117,10 @@ test('an upgrade keeps the rows and the former files, and later changes keep the
   expect(await state()).toBe('17|50');
   // The restore was a mistake, and the hints lead back.
   const [, putBack] = /flotilla (volume put-back shop_db-data[^;]+)/.exec(restored);
+  await ok('app stop -p shop');
+  expect((await run(putBack)).stderr).toContain('first start the database and run');
+  await ok('app start -p shop');
+  await expect.poll(() => ok('ps --filter name=shop-db'), { timeout: 60_000 }).toContain('(healthy)');
   await ok(/flotilla (database upgrade [^`]+)/.exec((await run(putBack)).stderr)[1]);
   await ok(putBack);
   expect(await state()).toBe('18|51');
