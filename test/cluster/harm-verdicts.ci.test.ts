@@ -158,7 +158,10 @@ const afterDb = after('db', 'service_started');
 test.for([
   [
     'sets the password',
-    (one) => ({ command: ['psql', `alter role app password '${one}'`] }),
+    (one) => ({
+      command: ['psql', `alter role app password '${one}'`],
+      environment: { PGHOST: 'db', PGPASSWORD: 'root' },
+    }),
     '1 warnings',
   ],
   ['runs a script in the database', () => afterDb, '1 warnings'],
@@ -168,6 +171,12 @@ test.for([
     '1 warnings',
   ],
   ['only has the rejected login', (one) => ({ environment: { A: url(one) }, ...afterDb }), 'refused'],
+  ['only has the new password', (one) => ({ environment: { PGPASSWORD: one }, ...afterDb }), 'refused'],
+  [
+    'gets all variables, but not to the database',
+    (one) => ({ environment: { A: one, B: 'root' } }),
+    'refused',
+  ],
   ['has nothing to do with the database', () => ({}), 'refused'],
 ])('a client with a rejected password waits for a one-off that %s', ([, fieldsOf, expected]) => {
   const file = (password) =>
@@ -233,3 +242,13 @@ test.for([
     expect(worldAfter().up(file).isRefused).toBe(isRefused);
   },
 );
+
+test('a rollback that has nothing left to do says why once', () => {
+  const first = fileOf({ db: on('a') });
+  const { diagnostics } = worldAfter(first, fileOf({ db: on('b') })).up({
+    ...first,
+    ...rollback,
+    ...written({ a: 1, b: late }),
+  });
+  expect(diagnostics.map((one) => one.message.match(/stays as it is/g).length)).toEqual([1]);
+});

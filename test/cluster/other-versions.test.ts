@@ -30,6 +30,19 @@ test.for([
     { spec: { command: ['sh', '-c', 'rm -r $PGDATA/*; exec postgres'] } },
     'warning',
   ],
+  [
+    'a command that first makes a certificate',
+    {
+      spec: {
+        command: [
+          'sh',
+          '-c',
+          'openssl req -out /run/crt && set -- -l\nexec docker-entrypoint.sh postgres',
+        ],
+      },
+    },
+    'error',
+  ],
   ['a command with options', { spec: { command: ['postgres', '-N', '9'] } }, 'error'],
   ['a restore', { more: { restoredFrom: 'a backup' } }, undefined],
 ])('the files of PostgreSQL 17 meet %s', ([, { spec, config, more, step }, severity]) => {

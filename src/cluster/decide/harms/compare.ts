@@ -62,7 +62,8 @@ export function blameSparing(
 ): Diagnostic[] {
   const reasons = diagnostics.filter(({ path = '' }) => deployment.spared?.includes(path));
   return errors.map((one) =>
-    one.severity === 'error'
+    // The errors of `checkRemainder` are these reasons.
+    one.severity === 'error' && !reasons.some(({ code, path }) => code === one.code && path === one.path)
       ? {
           ...one,
           message: `the rollback can't work: ${reasons.map(({ message }) => message).join('; ')}. Then ${one.message}`,

@@ -1,4 +1,5 @@
 import { isEqual } from '../../../base/record.ts';
+import { select } from '../../../graph/selection.ts';
 import { dumpOf } from '../../../model/backups/backup-key.ts';
 import { recipeOf } from '../../../model/backups/recipes/recipes.ts';
 import { databaseOf, serverFilesIn } from '../../../model/data/database-server.ts';
@@ -79,22 +80,21 @@ function hasSetup(
   if ((next.get(server.name)?.post_start ?? []).length > 0) return true;
   const steps = new Set([server.name, ...clients].flatMap((name) => stepsBefore(deployment, name)));
   const isSameAccount = before.user === after.user && before.password === after.password;
-  const passwords = [before.password, ...server.passwords].filter(
+  const working = [before.password, ...server.passwords].filter(
     (one) => one !== '' && one !== after.password,
   );
+  const isWorkingLogin = (text: string): boolean =>
+    working.some((one) => hasPassword(text, one)) ||
+    (loginInUrl(text, [server.name])?.user ?? after.user) !== after.user;
   return clientsOf(change).some(({ name, texts, gained }) => {
-    if (!steps.has(name)) return false;
     // A change of settings only repeats the steps that it changes.
-    if (gained.length === 0)
-      return intent !== 'settings' && Object.hasOwn(next.get(name)?.depends_on ?? {}, server.name);
-    const isRejected = gained.some((text) =>
-      isEqual(loginInUrl(text, [server.name]), { ...after, database: '' }),
-    );
-    return (
-      isSameAccount ||
-      !isRejected ||
-      texts.some((text) => passwords.some((one) => hasPassword(text, one)))
-    );
+    if (!steps.has(name) || (intent === 'settings' && gained.length === 0)) return false;
+    const { all: needed } = select(deployment.project, { services: [name], withDependencies: true });
+    const reachesServer =
+      needed.includes(server.name) || texts.some((one) => one.split(/[\s=@:/]/).includes(server.name));
+    const hasOwnLogin =
+      texts.some(isWorkingLogin) || !texts.some((one) => hasPassword(one, after.password));
+    return reachesServer && (isSameAccount || hasOwnLogin);
   });
 }
 

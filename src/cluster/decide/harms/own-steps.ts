@@ -24,12 +24,25 @@ export function isPreparedByStep(
   const { project } = deployment;
   const steps = stepsBefore(deployment, name);
   return Object.entries(project.services).some(([step, spec]) => {
-    const hasEarlierCommand = step === name && /[;&\n]/.test(ownCommandOf(spec).trim());
+    const hasEarlierCommand = step === name && mayTouchFilesFirst(spec);
     if (!steps.includes(step) && !hasEarlierCommand) return false;
     const services = { ...project.services, [step]: withWritableMounts(spec) };
     const mounted = placesWrittenInFile(view, { ...project, services }, step);
     return places.every((one) => touches(mounted, one));
   });
+}
+
+/** Whether a server's own command first runs a script, or does something with one of its mounts. */
+function mayTouchFilesFirst(spec: Service): boolean {
+  const earlier = ownCommandOf(spec)
+    .trim()
+    .split(/[;&\n]/)
+    .slice(0, -1)
+    .join('\n');
+  return (
+    /PGDATA|\.sh\b/.test(earlier) ||
+    (spec.volumes ?? []).some(({ target }) => target !== undefined && earlier.includes(target))
+  );
 }
 
 /** A step may read the files that it copies from a read-only mount. */
