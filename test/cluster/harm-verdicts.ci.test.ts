@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { rollbackTarget } from '../../src/cluster/decide/revisions/code-rollback.ts';
 import { servicesOfProject } from '../../src/cluster/state/view.ts';
 import { databaseOf } from '../../src/model/data/database-server.ts';
 import { fc } from '../property.ts';
@@ -251,4 +252,25 @@ test('a rollback that has nothing left to do says why once', () => {
     ...written({ a: 1, b: late }),
   });
   expect(diagnostics.map((one) => one.message.match(/stays as it is/g).length)).toEqual([1]);
+});
+
+test('a new volume one directory up gets a warning', () => {
+  const next = fileOf({ db: on('b', { volumes: [mount('b', '/var/lib/postgresql')] }) });
+  const { diagnostics } = worldAfter(fileOf({ db: on('a') })).up({ ...next, ...push });
+  expect(diagnostics).toMatchObject([
+    { message: expect.stringContaining('its data stays in volume shop_a') },
+  ]);
+});
+
+test('after a restore or an upgrade, a rollback without former code offers no return to the former settings', () => {
+  const file = (V) => fileOf({ db: on('a', { environment: { V } }) });
+  const hintAfter = (...files) => {
+    try {
+      return rollbackTarget(worldAfter(...files).view, 'shop', null);
+    } catch (error) {
+      return error.hint;
+    }
+  };
+  expect(hintAfter(file('1'))).toContain('compose -p shop rollback');
+  expect(hintAfter({ ...file('1'), restoredFrom: 'a dump' })).not.toContain('rollback');
 });

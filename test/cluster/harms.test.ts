@@ -132,6 +132,11 @@ test.for([
   ['a user that a migration may create', withLogin('pg://reader:new@db/x'), []],
   ['a name that is only part of a text', withLogin('node app.js', { POSTGRES_DB: 'app' }), []],
   ['a renamed service with a new URL', withLogin('pg://postgres:new@pg/x', {}, 'pg'), ['postgres:new:']],
+  [
+    'a move to another server',
+    withLogin('pg://postgres:new@elsewhere/x', { POSTGRES_PASSWORD: 'new' }),
+    [],
+  ],
   ['another host', withLogin('pg://postgres:new@elsewhere/x'), []],
   ['a variable for the shell', withLogin('pg://postgres:$SECRET@db/x'), []],
   ['a lone percent sign', withLogin('pg://postgres:1%@db/x'), []],

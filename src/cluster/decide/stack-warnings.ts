@@ -1,10 +1,11 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { ServiceObject } from '../../model/objects.ts';
+import type { Mount } from '../../model/project.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { get, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
-import { hasAnonymousVolumes } from './locations/mounts.ts';
+import { hasAnonymousVolumes, isOverlapping } from './locations/mounts.ts';
 import { problem } from './stack-objects.ts';
 
 /** A container that starts beside the one it replaces can't take over its anonymous volumes. */
@@ -39,7 +40,11 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
     return (next.spec.volumes ?? []).flatMap(({ type, source = '', target }) => {
       const id = next.refs.volumes[source] ?? '';
       if (type !== 'volume' || id === '' || get(view, 'volume', id) !== undefined) return [];
-      const { source: formerKey = '' } = before.spec.volumes?.find((one) => one.target === target) ?? {};
+      const mounts = before.spec.volumes ?? [];
+      // A new version may keep its files one directory up, as PostgreSQL 18 does.
+      const isNearby = (one: Mount): boolean => isOverlapping(one.target ?? '', target ?? '');
+      const { source: formerKey = '' } =
+        mounts.find((one) => one.target === target) ?? mounts.find(isNearby) ?? {};
       const former = get(view, 'volume', before.refs.volumes[formerKey] ?? '');
       if (former?.nodeId == null || Object.values(next.refs.volumes).includes(former.id)) return [];
       return problem({

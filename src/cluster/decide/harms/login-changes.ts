@@ -48,7 +48,11 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const nextName = nextServer ?? service.name;
     const spec = next.get(nextName);
     if (task === undefined || spec === undefined) return [];
-    const clients = clientsOf(change).filter(({ name }) => name !== nextName);
+    const clients = clientsOf(change).filter(({ name, known, texts }) => {
+      const isLeaving =
+        namesHost(known, service.name) && !namesHost(texts, service.name) && !namesHost(texts, nextName);
+      return name !== nextName && !isLeaving;
+    });
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     const ofUrls = clients
@@ -90,12 +94,18 @@ function hasSetup(
     // A change of settings only repeats the steps that it changes.
     if (!steps.has(name) || (intent === 'settings' && gained.length === 0)) return false;
     const { all: needed } = select(deployment.project, { services: [name], withDependencies: true });
-    const reachesServer =
-      needed.includes(server.name) || texts.some((one) => one.split(/[\s=@:/]/).includes(server.name));
+    const reachesServer = needed.includes(server.name) || namesHost(texts, server.name);
     const hasOwnLogin =
       texts.some(isWorkingLogin) || !texts.some((one) => hasPassword(one, after.password));
     return reachesServer && (isSameAccount || hasOwnLogin);
   });
+}
+
+/** Whether a text has this host: as its whole value, as a word, or as the host of a URL. */
+function namesHost(texts: readonly string[], host: string): boolean {
+  const hostsIn = (text: string): string[] =>
+    text.split(/[\s=;]/).map((word) => word.replace(/^.*(?:@|:\/\/)/, '').replace(/[:/?].*/, ''));
+  return texts.some((one) => hostsIn(one).includes(host));
 }
 
 /** A short password may be part of any text, so it must be a whole value, a word or the password of a URL. */

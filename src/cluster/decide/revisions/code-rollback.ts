@@ -51,8 +51,11 @@ export function rollbackTarget(view: View, projectName: string, number: number |
         `${projectName} has no earlier revision that has worked and has other code, ` +
         'and that no rollback has undone',
       hint:
-        `\`flotilla app history -p ${projectName}\` lists the revisions; ` +
-        `to undo a change of the settings: flotilla compose -p ${projectName} rollback`,
+        `\`flotilla app history -p ${projectName}\` lists the revisions` +
+        // The former settings may not fit the data of a restore or of an upgraded database.
+        (last?.deployment?.restoredFrom === undefined
+          ? `; to undo a change of the settings: flotilla compose -p ${projectName} rollback`
+          : ''),
     });
   const isRunning = number === null && presentRevision(view, projectName) === target;
   return {
