@@ -48,15 +48,36 @@ export function differencesOf({ step, docker, ours }: Turn): Difference[] {
 }
 
 /** Whether both engines had the same containers before the step, so that they should agree after it. */
-export function beganAlike({ docker, ours }: Turn): boolean {
-  return servicesIn(docker.before, ours.before).every((service) => {
-    const of = ({ before }: Outcome): string =>
-      containersOf(before, service)
-        .map((one) => [one.state, pairs(one.variables), one.files['/src/version'], one.networks].join())
-        .sort()
-        .join();
-    return of(docker) === of(ours);
-  });
+export function beganAlike(turn: Turn): boolean {
+  return servicesIn(turn.docker.before, turn.ours.before).every((service) =>
+    hadSame(turn, service, versionOf),
+  );
+}
+
+/** Other versions in one service don't keep the states, and the other services, from being compared. */
+export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
+  if (service === '') return beganAlike(turn);
+  const hadSameStates = servicesIn(turn.docker.before, turn.ours.before).every((one) =>
+    hadSame(turn, one, aspects['state']),
+  );
+  return hadSameStates && (aspect === 'state' || hadSame(turn, service, versionOf));
+}
+
+function versionOf({ state, variables, files, networks }: Container): string {
+  return [state, pairs(variables), files['/src/version'], networks].join();
+}
+
+function hadSame(
+  { docker, ours }: Turn,
+  service: string,
+  show: (one: Container, before: Scene) => string,
+): boolean {
+  const of = ({ before }: Outcome): string =>
+    containersOf(before, service)
+      .map((one) => show(one, before))
+      .sort()
+      .join();
+  return of(docker) === of(ours);
 }
 
 function differing(aspect: string, service: string, docker: string, ours: string): Difference[] {

@@ -1,5 +1,5 @@
 import type { Difference } from './differences.ts';
-import { containersOf, serves, type Turn, verbOf, wasScaled } from './turn.ts';
+import { containersOf, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
 import { hasBrokenVersion, isBroken } from './workspace.ts';
 
 export type Intended = {
@@ -104,6 +104,14 @@ export const intended: readonly Intended[] = [
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
+  },
+  {
+    quote: 'The port is balanced over the healthy replicas.',
+    explains: (_, { docker, ours }) =>
+      servicesIn(ours.after).some((service) => {
+        const isPublished = containersOf(docker.after, service).some((one) => one.ports.length > 0);
+        return isPublished && containersOf(ours.after, service).length > 1;
+      }),
   },
   {
     quote: 'They are removed too, but keep their volumes.',

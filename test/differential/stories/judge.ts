@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Step } from '../steps.ts';
-import { beganAlike, differencesOf } from './differences.ts';
+import { beganAlike, differencesOf, isTelling } from './differences.ts';
 import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
 import { Player } from './player.ts';
@@ -53,7 +53,11 @@ export async function judge(
     before = await player.endStep(turn.ours.after, index);
   }
   await player.interrupt();
-  return { failures, turns, compared: turns.filter(isComparable).length };
+  return {
+    failures,
+    turns,
+    compared: turns.filter((one) => isComparable(one) && beganAlike(one)).length,
+  };
 }
 
 /** The same for one fault in different stories. */
@@ -69,7 +73,7 @@ function isSame(one: Finding, other: Finding): boolean {
 function isComparable(turn: Turn): boolean {
   const isOnStack =
     turn.step.startsWith('compose ') && turn.earlier.some((one) => one.startsWith('stack '));
-  return beganAlike(turn) && !isOnStack && !/^(?:reboot|interrupt )/.test(turn.step);
+  return !isOnStack && !/^(?:reboot|interrupt )/.test(turn.step);
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
@@ -79,7 +83,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
   const isCompared = (one: Finding): boolean =>
-    isComparable(turn) || (isRefused && one.aspect === 'exit');
+    (isComparable(turn) && isTelling(one, turn)) || (isRefused && one.aspect === 'exit');
   // Once the engines have parted, their volumes may have other marks for good.
   const hasParted = former.some((one) =>
     differencesOf(one).some(({ aspect }) => /^(?:state|volumes|data)$/.test(aspect)),

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { DockerClient } from '../../docker/client.ts';
 import type { Step } from '../steps.ts';
 import type { Kind } from './edits.ts';
@@ -76,13 +77,21 @@ async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
   const isLeaving = ({ Labels }: any): boolean =>
     'com.docker.swarm.task.id' in Labels &&
     !tasks.some((task) => task.ID === Labels['com.docker.swarm.task.id'] && isWanted(task));
-  const isSettled = ({ ID, UpdateStatus }: any): boolean => {
-    if (/^(?:updating|rollback_started)$/.test(UpdateStatus?.State)) return false;
+  const isSettled = ({ ID, Spec, UpdateStatus }: any): boolean => {
     const own = tasks.filter((task) => task.ServiceID === ID);
+    const isUpdated = (task: any): boolean =>
+      isDeepStrictEqual({ ...task.Spec, Runtime: 'container' }, Spec.TaskTemplate) &&
+      task.Status.State === 'running';
+    // An update watches its last task for five more seconds, in which one that runs by now doesn't fail.
+    if (
+      /^(?:updating|rollback_started)$/.test(UpdateStatus?.State) &&
+      !own.filter(isWanted).every(isUpdated)
+    )
+      return false;
     const hasFailed = (task: any): boolean =>
       own.some(
         ({ Spec: tried, Status }) =>
-          JSON.stringify(tried) === JSON.stringify(task.Spec) &&
+          isDeepStrictEqual(tried, task.Spec) &&
           (/exit \(3\)|unhealthy|No such image|failed to resolve/.test(Status.Err) ||
             Status.State === 'rejected' ||
             Status.State === 'complete'),
