@@ -163,7 +163,8 @@ export async function* prepare(
     yield* buildServices(loaded, { names }, access);
   }
   const deployment = await finished();
-  const isShared = buildable.length > 0 && (await isCluster());
+  // The leader shares the images of a commit once it has accepted them, so a refused one gets no name elsewhere.
+  const isShared = buildable.length > 0 && deployment.commit === undefined && (await isCluster());
   return {
     deployment,
     sharedImages: isShared ? buildable.map(([name]) => imageNameOf(project, name)) : [],

@@ -116,3 +116,33 @@ test('a container that is replaced while no node with its image is up starts whe
   await first?.ok(['service', 'rm', 'tool']);
   await first?.ok(['compose', 'down'], { cwd: dir });
 });
+
+test("`deploy` gives the other manager its image, and a refused one doesn't move that name", async () => {
+  const cwd = join(first.dir, 'blog');
+  mkdirSync(cwd);
+  const deploy = (page: string, more = '') => {
+    writeFileSync(
+      join(cwd, 'Dockerfile'),
+      `FROM busybox\nRUN echo ${page} > /page\nCMD ["sleep", "1d"]`,
+    );
+    writeFileSync(
+      join(cwd, 'compose.yaml'),
+      `services:
+  web: {build: ., stop_signal: KILL}
+  db:
+    image: postgres:17
+    environment: {POSTGRES_PASSWORD: secret${more}}
+    volumes: ['data:/var/lib/postgresql/data']
+    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 1s, start_period: 1m}
+volumes: {data: {}}`,
+    );
+    return first.run(['deploy'], { cwd, env: { DOCKER_CONFIG: first.dir }, timeoutMs: 180_000 });
+  };
+  const idOn = (machine: Machine) => machine.ok('image inspect -f {{.Id}} blog-web'.split(' '));
+  expect(await deploy('accepted')).toMatchObject({ code: 0 });
+  const accepted = await idOn(first);
+  expect(await idOn(second)).toBe(accepted);
+  const { stdout, stderr } = await deploy('refused', ', PGDATA: /var/lib/postgresql/data/moved');
+  expect(stdout + stderr).toContain('CLUSTER_DATA');
+  expect([await idOn(first), await idOn(second)]).toEqual([accepted, accepted]);
+}, 300_000);
