@@ -10,11 +10,13 @@ import { tryLogin } from '../projects/harm-facts.ts';
 const startMsMax = 30_000;
 const pauseMs = 500;
 
+type Asking = Pick<Command, 'context' | 'signal' | 'report'>;
+
 /**
- * Warns if a database of these tasks, which has started on older files, rejects its login. It only asks a database
- * whose password has changed. It doesn't fail, because the files are restored, and other volumes may have to follow.
+ * Warns if a database of these tasks rejects its login, because either its files or its settings have gone back. It
+ * only asks a database whose password has changed. It doesn't fail, because other volumes may have to be restored.
  */
-export async function checkLogins(command: Command, tasks: readonly TaskObject[]): Promise<void> {
+export async function checkLogins(command: Asking, tasks: readonly TaskObject[]): Promise<void> {
   const { queries } = command.context;
   for (const service of queries
     .all('service')
@@ -24,7 +26,7 @@ export async function checkLogins(command: Command, tasks: readonly TaskObject[]
 }
 
 async function checkAccount(
-  { context, signal, report }: Command,
+  { context, signal, report }: Asking,
   { id, name, projectName }: ServiceObject,
   { family, present, former }: ChangedAccount,
 ): Promise<void> {
@@ -51,7 +53,7 @@ async function checkAccount(
       code: 'CLUSTER_LOCKED_OUT',
       message:
         `the database ${name} now rejects the password of ${present.user}, ` +
-        `because these files have the password of revision ${revisionNumber}. ${fix}`,
+        `because its files have the password of revision ${revisionNumber}. ${fix}`,
     });
   }
 }

@@ -6,7 +6,7 @@ import type { World } from './world.ts';
 // Changes that look like harm, and are none. Each is judged by what runs afterwards.
 let world: World;
 useWorld((made) => void (world = made), 180_000);
-const names = ['files', 'proxy', 'roles', 'pgdata', 'swarm'];
+const names = ['files', 'proxy', 'roles', 'owner', 'pgdata', 'swarm'];
 afterAll(async () => {
   for (const name of names) await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 90_000);
@@ -97,6 +97,36 @@ volumes: {data: {}}`,
   expect(await inService('roles', 'web', `echo $URL $(psql $URL -Atc 'select 1')`)).toMatch(
     /:second@.* 1$/,
   );
+}, 180_000);
+
+test('a deployment that fails after a step has set the password says how to let the former code in', async () => {
+  const file = (command: string) => ({
+    'compose.yaml': `services:
+  db:
+    image: postgres:17
+    ${postgres.replace('root', () => "'${PASSWORD:?}'")}
+  change:
+    image: postgres:17
+    depends_on: {db: {condition: service_healthy}}
+    environment: {PGHOST: db, PGUSER: postgres, PGPASSWORD: '\${OLD:?}', NEW: '\${PASSWORD}'}
+    command: [sh, -c, "PGPASSWORD=$$NEW psql -l || psql -c \\"alter role postgres password '$$NEW'\\""]
+  web:
+    image: postgres:17
+    stop_signal: KILL
+    command: '${command}'
+    depends_on: {change: {condition: service_completed_successfully}}
+    environment: {URL: 'postgres://postgres:\${PASSWORD}@db/postgres'}
+volumes: {data: {}}`,
+  });
+  const app = laptopOf(world, 'owner', file('sleep 1d'));
+  await app.ok('env set -p owner OLD=first PASSWORD=first');
+  await app.ok('deploy');
+  await app.ok('env set -p owner PASSWORD=second');
+  app.write(file('false'));
+  const { output: printed } = await app.run('deploy');
+  const [, fix = ''] = /rejects the password of postgres.*: (flotilla .*)/.exec(printed) ?? [];
+  for (const line of fix.split(' && ')) await app.ok(line.replace('flotilla ', ''));
+  expect(await inService('owner', 'web', `psql $URL -Atc 'select 1'`)).toBe('1');
 }, 180_000);
 
 test("writing down the image's own PGDATA moves nothing", async () => {

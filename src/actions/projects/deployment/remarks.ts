@@ -30,7 +30,7 @@ export const deploymentRemarks: Remarks = {
     firstVisits,
   ],
   // A firewall may be the reason why a service has not become healthy.
-  onFailure: [blockedTraffic, partlyDeployed],
+  onFailure: [blockedTraffic, partlyDeployed, changedLogins],
 };
 
 export const restoreRemarks: Remarks = {
@@ -141,6 +141,16 @@ async function firstVisits({ context, caller, deployment, servedRoutes }: Applie
 function partlyDeployed({ context, deployment, response, before }: Applied): Events {
   const isTold = deployment.options.isAtomic === true || response.services.length < 2;
   return isTold || before === null ? [] : leftOnNewVersion(context, before);
+}
+
+/** A step may have set a new password in a database before the services returned to the former one. */
+async function changedLogins({ context, caller: { signal }, deployment }: Applied): Promise<Events> {
+  if (deployment.harmFacts.rejectedLogins.length === 0 || signal.aborted) return [];
+  const { checkLogins } = await import('../../volume-data/check-logins.ts');
+  const events: ChangeEvent[] = [];
+  const report = (event: ChangeEvent): void => void events.push(event);
+  await checkLogins({ context, signal, report }, context.queries.tasks(deployment.project.name));
+  return events;
 }
 
 function startedNames({ deployment }: Applied): ReadonlySet<string> {

@@ -2,6 +2,7 @@ import { databaseOf } from '../../../model/data/database-server.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
+import { workingRevision } from '../releases/begin-release.ts';
 import { versionsOf } from '../revisions.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
 import { commandToStoreAgain, type Login, loginOf, storedSettings } from './logins.ts';
@@ -23,7 +24,8 @@ export function changedAccountsOf(view: View, service: ServiceObject): ChangedAc
   const database = databaseOf(factsOf(view, service));
   if (database?.login === undefined || !database.isServer) return [];
   const revisions = revisionsOfProject(view, service.projectName);
-  const stored = (revisions[0] && sourceOfRevision(view, revisions[0])?.stored) ?? {};
+  const running = workingRevision(view, service.projectName) ?? revisions[0];
+  const stored = (running && sourceOfRevision(view, running)?.stored) ?? {};
   return database.login.accounts.flatMap((account) => {
     const present = { ...loginOf(storedSettings(view, service), account), database: '' };
     const seen = new Set(['', present.password]);
