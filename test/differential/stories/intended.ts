@@ -98,7 +98,8 @@ export const intended: readonly Intended[] = [
   {
     quote: 'A command for some services keeps it if others use it, and warns.',
     explains: ({ aspect }, turn) =>
-      aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/),
+      turn.ours.stderr.includes('WARN CLUSTER_NETWORK_IN_USE') ||
+      (aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/)),
   },
   {
     quote: 'A container that you `stop` stays stopped.',

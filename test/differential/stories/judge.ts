@@ -21,6 +21,8 @@ export type Verdict = {
 /** How long nothing must change before a finding counts, and before a scene counts that only differs from Docker's. */
 const quietMs = { finding: 4000, difference: 800 };
 const settleMs = 20_000;
+/** The exit code of a command that the player has killed. */
+const timedOut = 137;
 
 /** Plays a story on Flotilla, and judges each step. */
 export async function judge(
@@ -66,7 +68,7 @@ export function kindOf({ aspect, turn }: Failure): string {
 }
 
 function isSame(one: Finding, other: Finding): boolean {
-  return one.service === other.service && one.text === other.text && one.aspect !== 'exit';
+  return one.service === other.service && one.text === other.text && one.service !== '';
 }
 
 /** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
@@ -77,6 +79,8 @@ function isComparable(turn: Turn): boolean {
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
+  if (turn.ours.code === timedOut && turn.docker.code !== timedOut)
+    return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
   // A sound deployment has to work from any state.
   const isRefused =
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&

@@ -98,6 +98,8 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
       own.some((one) => one.pid !== 0 && before.containers.some(({ pid }) => pid === one.pid))
     )
       faults.push('it was not restarted');
+    const isIdle = own.length > 0 && own.every((one) => one.state === 'created');
+    if (/^(?:compose )?(?:re)?start$/.test(verb) && isIdle) faults.push('it has not started');
     const version = /--env-add VERSION=(\d+)/.exec(step)?.[1];
     if (version !== undefined && !hasBrokenVersion(workspace))
       faults.push(...own.flatMap((one) => mismatches(one, { VERSION: version })));

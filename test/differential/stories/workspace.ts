@@ -123,7 +123,13 @@ function completed(name: string, services: any): any {
   };
   return {
     image: image === undefined ? undefined : `${repository}:${image}`,
-    environment: { NAME: name, VERSION: 1, ...environment },
+    // In a shared network, each service needs a port of its own.
+    environment: {
+      NAME: name,
+      VERSION: 1,
+      PORT: network_mode && 1000 + name.charCodeAt(0) + name.length,
+      ...environment,
+    },
     healthcheck: healthcheck && { ...quickCheck, ...healthcheck },
     depends_on: Array.isArray(depends_on)
       ? depends_on.filter(isThere)
