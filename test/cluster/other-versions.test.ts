@@ -1,10 +1,13 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { compareChange } from '../../src/cluster/decide/harms/compare.ts';
 import { postgresMajorOf } from '../../src/model/data/database-versions.ts';
 import { deployment, service, World } from './world.ts';
 
 const official = { entrypoint: ['docker-entrypoint.sh'], cmd: ['postgres'], env: ['PG_MAJOR=18'] };
 const volumes = [{ type: 'volume', source: 'a', target: '/var/lib/postgresql/data' }];
+const added = parse(readFileSync('src/init/templates/postgres.yaml', 'utf8')).services.db;
 const afterStep = {
   depends_on: { step: { condition: 'service_completed_successfully', required: true } },
 };
@@ -30,19 +33,7 @@ test.for([
     { spec: { command: ['sh', '-c', 'rm -r $PGDATA/*; exec postgres'] } },
     'warning',
   ],
-  [
-    'a command that first makes a certificate',
-    {
-      spec: {
-        command: [
-          'sh',
-          '-c',
-          'openssl req -out /run/crt && set -- -l\nexec docker-entrypoint.sh postgres',
-        ],
-      },
-    },
-    'error',
-  ],
+  ['an added database, which first makes a certificate', { spec: { command: added.command } }, 'error'],
   ['a command with options', { spec: { command: ['postgres', '-N', '9'] } }, 'error'],
   ['a restore', { more: { restoredFrom: 'a backup' } }, undefined],
 ])('the files of PostgreSQL 17 meet %s', ([, { spec, config, more, step }, severity]) => {

@@ -156,3 +156,18 @@ test('a volume on another node is removed there before it is forgotten', () => {
   world.settle();
   expect(allOf(world.view, 'volume')).toEqual([]);
 });
+
+test.for([
+  ['only another key', {}, []],
+  ['other labels', { labels: { team: 'shop' } }, ['CLUSTER_VOLUME_DIVERGED']],
+])('a volume that keeps its name, and gets %s', ([, definition, codes]) => {
+  const fileWith = (source, more = {}) =>
+    deployment(
+      { web: service({ volumes: [{ type: 'volume', source, target: '/files' }] }) },
+      { project: { volumes: { [source]: { name: 'shop_data', ...more } } } },
+    );
+  const world = new World();
+  world.up(fileWith('data'));
+  world.settle();
+  expect(world.up(fileWith('files', definition)).diagnostics.map((one) => one.code)).toEqual(codes);
+});

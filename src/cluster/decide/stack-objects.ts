@@ -286,7 +286,8 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
     const shape = {
       driver: definition.driver ?? 'local',
       options: definition.driver_opts ?? {},
-      labels: { ...definition.labels, ...volumeLabelsOf(project.name, key) },
+      // Another key for the same volume is no change of its definition.
+      labels: { ...definition.labels, ...volumeLabelsOf(project.name, existing?.key ?? key) },
     };
     const specHash = sha256Hex(stableText(shape));
     if (existing === undefined) {
