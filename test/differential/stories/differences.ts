@@ -15,7 +15,7 @@ const aspects: Readonly<Record<string, (one: Container, before: Scene) => string
   variables: (one) => pairs(one.variables),
   files: (one) => pairs(one.files),
   data: (one) => pairs(one.data),
-  networks: (one) => (one.state === 'serving' ? one.networks.join() : ''),
+  networks: (one) => (one.state === 'serving' ? networksOf(one) : ''),
   identity: (one, before) => {
     const former = before.containers.find(({ id }) => id === one.id);
     // Swarm replaces a task where Flotilla starts its container again.
@@ -63,8 +63,13 @@ export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
   return hadSameStates && (aspect === 'state' || hadSame(turn, service, versionOf));
 }
 
-function versionOf({ state, variables, files, networks }: Container): string {
-  return [state, pairs(variables), files['/src/version'], networks].join();
+function versionOf(one: Container): string {
+  return [one.state, pairs(one.variables), one.files['/src/version'], networksOf(one)].join();
+}
+
+/** Without the network that an engine chooses for a service of `service create`. */
+function networksOf({ networks }: Container): string {
+  return networks.filter((one) => one !== 'bridge' && one !== 'solo_default').join();
 }
 
 function hadSame(

@@ -115,6 +115,15 @@ export const intended: readonly Intended[] = [
       }),
   },
   {
+    // Swarm also replaces a task if the same image has only gained or lost its digest.
+    quote: 'A container is replaced if its definition or its image has changed.',
+    explains: ({ aspect, ours }, { step, earlier }) =>
+      aspect === 'identity' &&
+      ours.includes('kept') &&
+      step.startsWith('stack deploy') &&
+      [...earlier, step].some((one) => one.includes('--resolve-image never')),
+  },
+  {
     quote: 'They are removed too, but keep their volumes.',
     explains: ({ ours, service }, { step, earlier }) =>
       verbOf(step) === 'compose down' &&

@@ -12,7 +12,7 @@ export function failureText(failures: readonly Failure[]): string {
       ? []
       : [
           `    ${name} exits with ${code}:`,
-          ...(stderr.match(/.+/g) ?? []).slice(-4).map((line) => `      ${line}`),
+          ...(stderr.match(/.+/g) ?? []).slice(-10).map((line) => `      ${line}`),
         ];
   return [
     `  STEPS='${stepsUpTo(turn).join('; ')}'`,
