@@ -46,11 +46,17 @@ import { decideRollback, type Rollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
 import { withPut } from '../cluster/decide/docker-clients/service-put.ts';
 import { decideStack, type StackDecision } from '../cluster/decide/stack.ts';
-import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
+import {
+  get,
+  servicesOfProject,
+  tasksOfService,
+  type View,
+  volumesOfProject,
+} from '../cluster/state/view.ts';
 import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
 import type { DeploymentFacts } from '../model/data/harm-facts.ts';
 import type { InformedDeployment, PreparedDeployment } from '../model/deployment.ts';
-import { isOfStack } from '../model/services/service-kinds.ts';
+import { isOfStack, stackLabel } from '../model/services/service-kinds.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
 import type { ChangeEvent, Goal } from '../model/progress.ts';
@@ -373,10 +379,11 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
   const { changes, kept: anonymous } = withAnonymousSetAside(view, removal, ids);
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
-  // Users may count on these volumes to outlast the command: they do in Docker, or did in an earlier release.
+  // Docker keeps a stack's volumes, and 0.7.0 has kept those of a service. So these are set aside, and not deleted.
   const areAllKept =
     options.services.length > 0 ||
-    servicesOfProject(view, options.projectName).some((one) => isOfStack(one.spec));
+    servicesOfProject(view, options.projectName).some((one) => isOfStack(one.spec)) ||
+    volumesOfProject(view, options.projectName).some((one) => stackLabel in one.labels);
   const kept = [
     ...volumesSetAside(view, changes, ids, areAllKept ? canBeSetAside : isToSetAside),
     ...anonymous,

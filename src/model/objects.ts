@@ -379,8 +379,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   /** What it was before its last change, if that has kept its version: a limit, a scale or a forced update. */
   readonly beforeChange?: FormerVersion;
   /** Its last change was `service rollback`. */
-  readonly isRolledBack?: boolean;
-  /** The dependency whose update has failed while this service waited for it. The next command removes it. */
+  readonly isRolledBackByHand?: boolean;
+  /** The dependency whose update has failed while this service waited for it. That counts until either is deployed. */
   readonly failedDependency?: string | null;
   /** Slots whose containers keep an earlier version while `specHash` is the current one: `up --no-recreate`. */
   readonly spared?: {

@@ -1,9 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
-import { decideRestart, decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
+import {
+  decideRestart,
+  decideScale,
+  decideStart,
+  decideStop,
+} from '../../src/cluster/decide/commands.ts';
 import { refuseLostPorts } from '../../src/cluster/decide/docker-clients/claim-at-start.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
+import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
@@ -166,6 +172,27 @@ describe('after the update of a dependency was rolled back', () => {
     expect(up(world, shop('api:1', 'web:2'))).toBe('reached');
     expect([serving(world), testRuns(world)]).toEqual(['api:1 web:2', 2]);
   });
+
+  test('the deployment goes on once the dependency alone is repaired', () => {
+    const world = worldWith({ ...behaviours, 'api:3': { health: 'healthy' } });
+    up(world, shop('api:1', 'web:1'));
+    up(world, shop('api:2', 'web:2'));
+    const repair = file(shop('api:3', 'web:2'));
+    world.up({ ...repair, options: { ...repair.options, services: ['api'] } });
+    world.settle(500);
+    expect(serving(world)).toBe('api:3 web:2');
+  });
+
+  test('`service rollback` does not bring the failed version, although it was scaled', () => {
+    const world = worldWith(behaviours);
+    up(world, shop('api:1', 'web:1'));
+    world.up(file(shop('api:2', 'web:1')));
+    world.tick();
+    command(world, (view) => decideScale(view, { projectName: 'shop', replicas: { api: 2 } }));
+    expect(() => serviceRollback(world.view, { projectName: 'shop', serviceName: 'api' })).toThrow(
+      'nothing to roll back',
+    );
+  });
 });
 
 describe.for([
@@ -221,6 +248,45 @@ describe.for([
     expect(up(world, after)).toBe('reached');
     expect(serving(world)).toBe(expected.flatMap((one) => Array(fields.scale ?? 1).fill(one)).join(' '));
   });
+});
+
+test('a service keeps serving if the port that it is to get stays with a failed update', () => {
+  const on = (image, published) => service({ image, ...networks, ports: [{ target: 80, published }] });
+  const world = worldWith({ bad: { exits: 1 } });
+  up(world, { api: on('api:1', '80'), web: on('web:1', '81') });
+  const depends_on = dependsOn({ migrate: 'service_completed_successfully' });
+  const next = {
+    migrate: service({ image: 'bad' }),
+    api: service({ image: 'api:2', ...networks, depends_on }),
+    web: on('web:2', '80'),
+  };
+  expect([up(world, next), serving(world)]).toEqual(['failed', 'api:1@:80 web:1@:81']);
+});
+
+test('a one-off container does not wait for a stopped service of a stack', () => {
+  const world = worldWith();
+  const deploy = { resources: {}, placement: {}, labels: { 'com.docker.stack.namespace': 'shop' } };
+  const db = service({ image: 'db', deploy });
+  up(world, { db });
+  command(world, (view) => decideStop(view, scope()));
+  const given = file({ db, 'job-run-1': service({ depends_on: dependsOn({ db: 'service_started' }) }) });
+  const options = { ...given.options, services: ['job-run-1'] };
+  const { services } = world.up({ ...given, options, run: { service: 'job-run-1', of: 'job' } });
+  expect(services).toEqual(['job-run-1']);
+});
+
+test.for([
+  ['`compose up`', {}, 'warning'],
+  ['a push, which may be one of staging', { commit: 'abc' }, 'error'],
+])('the network of another application meets %s', ([, more, severity]) => {
+  const world = worldWith();
+  const services = { db: service(networks) };
+  up(world, services);
+  const { project } = file(services);
+  const given = deployment(services, { name: 'staging', project: { networks: project.networks } });
+  expect(world.up({ ...given, ...more }).diagnostics).toMatchObject([
+    { code: 'CLUSTER_NAME_IN_USE', severity },
+  ]);
 });
 
 test('`start` is refused while another application has the port', () => {

@@ -133,7 +133,7 @@ test('if a database that stays makes a rollback impossible, the error says so, a
   expect(world.up({ ...first, ...rollback, ...written({ b: late }) }).diagnostics).toContainEqual(
     expect.objectContaining({
       severity: 'error',
-      message: expect.stringMatching(/service db stays as it is.*both publish port 5432/),
+      message: expect.stringMatching(/both publish port 5432.*service db stays as it is/),
       hint: expect.stringContaining('flotilla compose -p shop rollback 1'),
     }),
   );

@@ -35,6 +35,7 @@ import { noteStart } from './failed-starts.ts';
 import { checkFreeName } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
 import { startStandalone } from './start-standalone.ts';
+import { isServedFormer } from '../../cluster/decide/updates/restarts.ts';
 import { getsSuccessor } from './swarm-containers.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 import { exitReported } from './watch-container.ts';
@@ -185,6 +186,12 @@ async function kill(
   if (isUp(container) && number === sigkill) {
     context.eventLog.expectKill(id);
     if (task === null) return stop(context, { ...container, how: { graceMs: 0 } }, caller);
+    const service = context.queries.get('service', task.serviceId);
+    // A successor would have the new version, which may be unable to start. So this container starts again.
+    if (service !== null && isServedFormer(service, task)) {
+      const how = { action: 'restart', stopGraceMs: 0, stopSignal: null } as const;
+      return void (await context.control.changeReplica({ containerId: id, ...how }));
+    }
     await context.control.removeTask(task.id, { volumes: false, stopGraceMs: 0 });
     return waitForRemoval({
       ...context,

@@ -64,7 +64,7 @@ export async function upgradeThroughDump(
     if (rows !== formerRows)
       throw backupFailure(`the new database has ${rows}, but the former one has ${formerRows}`);
     restoring.report({ ...event, status: 'done', text: 'Equal', details: rows });
-    // The next start opens the server. By then, the upgrade can't be undone.
+    // The server stays closed until it restarts. Stop it now, so that it only opens once the upgrade is final.
     await stopServices(restoring, [database.service.name]);
   };
   await restoreFrom(

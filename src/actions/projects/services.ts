@@ -226,9 +226,9 @@ export function summaryOf(
 }
 
 function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['update'] {
-  const { update, isRolledBack = false, updatedMs } = service;
+  const { update, isRolledBackByHand = false, updatedMs } = service;
   // Scripts wait for Swarm's states of a rollback, also if it replaces no container.
-  if (isRolledBack && update?.message == null) {
+  if (isRolledBackByHand && update?.message == null) {
     const { startedMs = updatedMs, endedMs = updatedMs } = update ?? {};
     return {
       state: endedMs === null ? 'rollback_started' : 'rollback_completed',

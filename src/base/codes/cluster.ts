@@ -21,8 +21,7 @@ export const clusterCodes = {
   CLUSTER_VOLUME_NOT_FOUND: 'An external volume does not exist.',
   CLUSTER_DISCONNECTED:
     'A warning: stopped containers were on a network that was removed. They start without that network.',
-  CLUSTER_NETWORK_IN_USE:
-    'Containers use the network, so it is not removed or changed, or they are replaced with it.',
+  CLUSTER_NETWORK_IN_USE: 'Containers use the network. Either it stays as it is, or they are replaced.',
   CLUSTER_VOLUME_IN_USE: 'Containers use the volume, so it is kept (a warning with `down`).',
   CLUSTER_VOLUME_DIVERGED:
     'A volume already exists with a different definition; it is kept unchanged because it may hold data.',

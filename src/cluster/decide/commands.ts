@@ -246,7 +246,7 @@ export function heldBack(
       const users = userNames(servicesUsing(view, 'volumes', id));
       const message =
         users === ''
-          ? `volume ${name} is kept; to remove it: flotilla volume rm ${name}`
+          ? `volume ${name} stays, because it can't be set aside; to remove it: flotilla volume rm ${name}`
           : `volume ${name} is still in use by ${users}: it is kept`;
       return { code: 'CLUSTER_VOLUME_IN_USE', message };
     });

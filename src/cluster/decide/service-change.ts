@@ -106,10 +106,11 @@ export function serviceRollback(view: View, name: ServiceName): PreparedDeployme
  * has failed, and Swarm has none either.
  */
 export function rollbackVersion(service: ServiceObject): FormerVersion | null {
-  return service.beforeChange ?? (isRolledBack(service) ? null : service.previous);
+  if (service.beforeChange?.specHash === service.specHash) return service.beforeChange;
+  return isRolledBack(service) ? null : service.previous;
 }
 
-/** Notes what `service rollback` undoes after a change that keeps the version. After any other, that is `previous`. */
+/** Remembers the service before a change that keeps its version, such as a scale. `service rollback` returns to that. */
 export function withLastChange(before: ServiceObject | undefined, next: ServiceObject): ServiceObject {
   if (before?.specHash !== next.specHash) return next;
   const isSame =

@@ -10,6 +10,7 @@ import { isMovedForCrashes } from './failures.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
+import { awaitsOtherService } from './updates/passing-ports.ts';
 import { restartOf } from './updates/restarts.ts';
 import { dependenciesHold, verdictOfRestart } from './verdict.ts';
 import { followsOwner } from './stacks/gone-owners.ts';
@@ -73,7 +74,8 @@ export function slotsOf(context: ServiceContext, wanted: readonly number[]): Fil
         outdated.every((task) => isCurrent(task, service)),
       isOutdated: !hasFailed && outdated.some(isServing),
       hasOthers: tasks.some((task) => task !== successor),
-      canBegin: isFetched && (isFree || isRestartFree),
+      canBegin:
+        isFetched && (isFree || isRestartFree) && !awaitsOtherService(context.view, service, successor),
     };
   });
 }

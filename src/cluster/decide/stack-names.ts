@@ -1,5 +1,4 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
-import { select } from '../../graph/selection.ts';
 import { isOfStack } from '../../model/services/service-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -93,8 +92,8 @@ export function checkNames(
 }
 
 /**
- * No error if the same command removes or renames the container that has the name: the new one gets it
- * afterwards (gate.ts).
+ * No error if the same command removes the container that has the name: the new one gets it afterwards
+ * (gate.ts). A service that stays would need its name for a rollback.
  */
 function nameTaken(
   { project, options, disabledServices = [] }: Deployment,
@@ -116,15 +115,6 @@ function nameTaken(
     project.services[holder.serviceName] === undefined &&
     !disabledServices.includes(holder.serviceName);
   if (isOrphan && options.removeOrphans) return [];
-  const { all: selected } = select(project, { ...options, withDependencies: !options.noDeps });
-  const { all: awaited } = select(project, { services: [holder.serviceName], withDependencies: true });
-  const isRenamed =
-    isOurs &&
-    !options.noRecreate &&
-    selected.includes(holder.serviceName) &&
-    project.services[holder.serviceName]?.container_name !== containerName;
-  // A service that depends on the heir of its name would wait for ever.
-  if (isRenamed && !awaited.includes(name)) return [];
   const owner = isOrphan
     ? `service ${holder.serviceName}, which is no longer in the compose file`
     : isOurs

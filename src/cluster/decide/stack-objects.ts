@@ -25,6 +25,7 @@ import {
 import { loginKey } from '../lower/logins.ts';
 import { isEncrypted, isMacvlan, parseDriverMtu } from '../lower/network-options.ts';
 import { idTemplateOf, isTemplate } from '../lower/templates.ts';
+import { isGuarded } from './harms/intent.ts';
 import { stableText } from './stable-text.ts';
 import { patch, put, unstored, type IdGenerator } from './draft.ts';
 import { volumeNamed } from './node-bindings.ts';
@@ -95,15 +96,16 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
     const existing = own.find((one) => one.key === key && one.name === name);
     const foreign = named.find((one) => one.projectName !== project.name);
     if (existing === undefined && foreign !== undefined) {
-      // A restored copy must not reach its original.
-      const isCopy = recordOf(view, copyRecords, project.name) != null;
+      // Staging or a restored copy must not reach the original. Only Docker's commands share a network like this.
+      const isRefused =
+        isGuarded(context.deployment) || recordOf(view, copyRecords, project.name) != null;
       diagnostics.push(
         problem({
-          severity: isCopy ? 'error' : 'warning',
+          severity: isRefused ? 'error' : 'warning',
           code: 'CLUSTER_NAME_IN_USE',
           message:
             `network ${name} exists and belongs to ${foreign.projectName ?? 'no project'}` +
-            (isCopy ? '' : '; it is used unchanged'),
+            (isRefused ? '' : '; it is used unchanged'),
           hint: 'declare it with external: true to use it, or choose another name',
           path: `networks.${key}`,
         }),

@@ -268,7 +268,7 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
     diagnostics: sortDiagnostics(diagnostics),
     services: [
       ...new Set([
-        ...selection.all,
+        ...selection.all.filter((name) => !untouched.includes(name)),
         ...joinedServices(view, project.name, changes),
         ...(options.removeOrphans ? orphans.map((one) => one.name) : []),
       ]),
@@ -379,7 +379,7 @@ function serviceChanges(
     ...((versions?.[name] ?? restores) !== undefined && spec['x-canary'] !== undefined
       ? { isRestored: true }
       : {}),
-    ...(isServiceRollback(context.deployment) ? { isRolledBack: true } : {}),
+    ...(isServiceRollback(context.deployment) ? { isRolledBackByHand: true } : {}),
     ...(places === undefined ? {} : { places }),
     ...withFiles(context.deployment.nodesWithFiles?.get(name) ?? existing?.nodesWithFiles),
     ...keptRoutePorts(existing, version),

@@ -49,12 +49,11 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const { failedDependency } = service;
+  const hasFailed = ({ to }: Edge): boolean =>
+    to === service.failedDependency && project.services.get(to)?.update?.message != null;
   return combined([
     ...missingOwners(project, service),
-    ...edges.map((edge) =>
-      edge.to === failedDependency ? failedUpdate(edge) : verdictOfEdge(project, edge),
-    ),
+    ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge) : verdictOfEdge(project, edge))),
   ]);
 }
 

@@ -132,12 +132,14 @@ test('a network is only made anew if the kernel sees the change, and not by a co
   await other.ok('compose exec -T tool nslookup -type=a db.');
 }, 120_000);
 
-test('a container name passes to another service', async () => {
+test('a container name passes to another service in two steps', async () => {
   const file = (first: string, second: string) =>
     `services: {a: {${idle}, hostname: a, container_name: ${first}}, b: {${idle}, hostname: b, container_name: ${second}}}`;
   const app = checkout('names', { 'compose.yaml': file('left', 'right') });
   await app.ok('compose up -d');
-  app.write(file('right', 'left'));
+  app.write(file('middle', 'left'));
+  await expect(app.ok('compose up -d')).rejects.toThrow('flotilla compose up -d --no-deps a');
+  await app.ok('compose up -d --no-deps a');
   await app.ok('compose up -d');
   expect(await app.ok('exec left hostname')).toBe('b');
 });
@@ -218,4 +220,29 @@ test('`service rollback` undoes the last change, and needs the former secret', a
       'rollback_completed',
     ]);
   }
+}, 120_000);
+
+test('a killed container of a stack returns with its version after a failed migration', async () => {
+  const file = (command: string) => `services:
+  migrate: {image: busybox, command: '${command}', deploy: {restart_policy: {condition: none}}}
+  web:
+    {${idle}, environment: {AFTER: '${command}'}, depends_on: {migrate: {condition: service_completed_successfully}}}
+  files: {${idle}, volumes: ['data:/data']}
+volumes: {data: {}}`;
+  const app = checkout('held', { 'compose.yaml': file('true') });
+  await app.ok('stack deploy -c compose.yaml --detach=false held');
+  app.write(file('false'));
+  await expect(app.ok('stack deploy -c compose.yaml --detach=false held')).rejects.toThrow('migrate');
+  const start = () => app.ok('inspect -f {{.State.StartedAt}} held-web-1');
+  const formerStart = await start();
+  await app.ok('kill held-web-1');
+  await expect.poll(start).not.toBe(formerStart);
+  await expect
+    .poll(() => app.run('exec held-web-1 env'))
+    .toEqual({ code: 0, output: expect.stringContaining('AFTER=true') });
+
+  // The week for its volumes outlasts its services.
+  await app.ok('exec held-files-1 touch /data/row');
+  await app.ok('compose down');
+  expect(await app.ok('compose down -v')).toContain('flotilla volume put-back');
 }, 120_000);

@@ -66,7 +66,7 @@ export function blameSparing(
     one.severity === 'error' && !reasons.some(({ code, path }) => code === one.code && path === one.path)
       ? {
           ...one,
-          message: `the rollback can't work: ${reasons.map(({ message }) => message).join('; ')}. Then ${one.message}`,
+          message: `the rollback can't work: ${one.message}. The reason: ${reasons.map(({ message }) => message).join('; ')}`,
           hint: wholeRollbackHint(deployment),
         }
       : one,
@@ -101,7 +101,7 @@ export function checkRemainder(
 }
 
 function wholeRollbackHint({ project, restores }: PreparedDeployment): string {
-  return `to go back anyway, with nothing left as it is: flotilla compose -p ${project.name} rollback ${restores}`;
+  return `to roll back everything anyway: flotilla compose -p ${project.name} rollback ${restores}`;
 }
 
 function asWarning({ code, path, message, hint }: Harm): Diagnostic {

@@ -3,7 +3,7 @@ import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import { perProject } from '../../state/per-project.ts';
-import { servicesOfProject, type View } from '../../state/view.ts';
+import { get, servicesOfProject, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
 import { isAtRest, isCurrent, isLeaving, sortedTasksInReach } from '../facts.ts';
 import { clashes } from '../port-book.ts';
@@ -37,6 +37,16 @@ export function portHoldersAwaitedBy(
       );
     return ports.some(isInTheWay) ? holder : [];
   });
+}
+
+/** Whether this task needs a port on which another service still serves. That service's update may yet fail. */
+export function awaitsOtherService(view: View, service: ServiceObject, task: TaskObject): boolean {
+  return portHoldersAwaitedBy(view, service, task).some(
+    (one) =>
+      one.serviceId !== service.id &&
+      !isLeaving(one) &&
+      get(view, 'service', one.serviceId)?.desired !== 'removed',
+  );
 }
 
 /** Lists each old container that is still to be ended, with a service whose new container only lacks its port. */
