@@ -193,6 +193,14 @@ export const intended: readonly Intended[] = [
       flotilla === undefined,
   },
   {
+    text: 'If `flotilla compose up` replaces a container with a volume, the new one keeps the host name, because some programs store that name with their data.',
+    explains: ({ way, key, flotilla }, { step, earlier }) =>
+      way === 'command' &&
+      key.endsWith('.Config.Hostname') &&
+      flotilla === 'ID' &&
+      [...earlier, step].some((one) => /--force-recreate|^compose (?:rm|down)/.test(one)),
+  },
+  {
     text: 'Progress lines only say `Stopping` and `Stopped` for a container that was running, and that is not replaced.',
     explains: ({ way, key, docker, flotilla }) => {
       const [theirs, ours] = [docker, flotilla].map((lines) => new Set(lines?.split(' + ')));

@@ -124,6 +124,11 @@ export const intended: readonly Intended[] = [
       [...earlier, step].some((one) => one.includes('--resolve-image never')),
   },
   {
+    quote: '`flotilla pause` and `unpause` succeed if the container is already in that state',
+    explains: (_, { step, docker, ours }) =>
+      verbOf(step).endsWith('pause') && docker.code !== 0 && ours.code === 0,
+  },
+  {
     quote: 'They are removed too, but keep their volumes.',
     explains: ({ ours, service }, { step, earlier }) =>
       verbOf(step) === 'compose down' &&

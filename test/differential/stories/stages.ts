@@ -89,6 +89,8 @@ export async function flotillaStage(
           cwd: '/',
         });
       await removeAll(api, kind);
+      const kept = (await world.ok(['volume', 'ls', '--kept', '-q'])).stdout.match(/.+/g);
+      if (kept !== null) await world.ok(['volume', 'rm', ...kept]);
     },
   };
   return stage;
