@@ -32,8 +32,8 @@ const healthyRunMs = 10_000;
 const jitterShare = 0.1;
 
 /**
- * The number of restarts after which `--wait` gives up on a container that keeps exiting. With the usual
- * backoff, that takes 13 seconds.
+ * The number of restarts after which `--wait` or a dependent gives up on a container that keeps exiting. With the
+ * usual backoff, that takes 13 seconds.
  */
 export const awaitedRestartsMax = 7;
 

@@ -289,6 +289,19 @@ test.for([
   ]);
 });
 
+test.for([
+  [true, 'failed', ''],
+  [false, 'reached', 'web'],
+])('`up` ends if a dependency keeps crashing, with required: %s', ([required, verdict, served]) => {
+  const world = worldWith({ db: { exits: 3 } });
+  const depends_on = { db: { condition: 'service_healthy', required } };
+  const services = {
+    db: service({ image: 'db', restart: 'always', ...check }),
+    web: service({ image: 'web', depends_on }),
+  };
+  expect([up(world, services), serving(world)]).toEqual([verdict, served]);
+});
+
 test('`start` is refused while another application has the port', () => {
   const web = (image) => ({
     web: service({ image, ...networks, ports: [{ target: 80, published: '81' }] }),

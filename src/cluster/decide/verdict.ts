@@ -11,6 +11,7 @@ import {
   wantedSlots,
   withoutStopped,
 } from './facts.ts';
+import { awaitedRestartsMax } from '../restart.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -289,10 +290,11 @@ function completed(task: TaskObject, serviceName: string): Verdict {
 
 function healthy(service: ServiceObject, task: TaskObject): Verdict {
   const name = task.containerName;
-  if (hasEnded(task))
+  const keepsExiting = task.status.state === 'restarting' && task.status.restarts >= awaitedRestartsMax;
+  if (hasEnded(task) || keepsExiting)
     return {
       kind: 'failed',
-      reason: `container ${name} exited (${task.status.exitCode ?? '?'})`,
+      reason: `container ${name} ${keepsExiting ? 'keeps exiting' : 'exited'} (${task.status.exitCode ?? '?'})`,
       ...seeLogs(name),
     };
   if (
