@@ -35,7 +35,7 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     tasks: () => tasks,
     get: (kind: string, id: string) =>
       kind === 'service'
-        ? { id: 's', name: 'web', projectName: 'web', desired: 'running', run }
+        ? { id: 's', name: 'web', projectName: 'web', desired: 'running', spec: {}, run }
         : kind === 'project'
           ? { workingDir }
           : (tasks.find((one) => one.id === id) ?? null),
