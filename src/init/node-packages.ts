@@ -86,9 +86,10 @@ function forNpm12(folder: Folder, manifest: JsonRecord, install: string): Partia
   const choosesScripts =
     Object.hasOwn(manifest, 'allowScripts') || /^\s*allow-scripts\b/m.test(folder.text('.npmrc') ?? '');
   const scripts = choosesScripts ? '' : ' dangerously-allow-all-scripts=true';
+  const settings = `allow-git=all allow-remote=all${scripts}`;
   const hasShrinkwrap = folder.names('.').includes('npm-shrinkwrap.json');
   return {
-    tool: `RUN [ "$(npm -v | cut -d. -f1)" -lt 12 ] || npm config set --global allow-git=all allow-remote=all${scripts}`,
+    tool: `RUN [ "$(npm -v | cut -d. -f1)" -lt 12 ] || npm config set --global ${settings}`,
     install: hasShrinkwrap ? `cp npm-shrinkwrap.json package-lock.json && ${install}` : install,
   };
 }

@@ -57,7 +57,8 @@ export const containerCommandActions: readonly Action[] = [
       await stop(context, { ...container, how: input }, caller);
       if (isUnexpected)
         caller.warn(
-          `${container.name} stays stopped, and no other container replaces it; to start it: flotilla start ${container.name}`,
+          `${container.name} stays stopped, and no other container replaces it; ` +
+            `to start it: flotilla start ${container.name}`,
         );
     }),
   ),

@@ -98,7 +98,10 @@ async function fromRepository(
   return { commit, isReusable: ref === undefined && !hasSubmodules, fetched, knownHosts, ignoredMounts };
 }
 
-/** Lists the paths that the running version mounts, if the commit ignores one of their files or only `--include` has sent them. */
+/**
+ * Lists the running version's mounted paths that a commit lacks by mistake: Git ignores one of their files, or only
+ * `--include` has sent them.
+ */
 async function ignoredMountsOf({ queries }: Context, { project, dir }: Places): Promise<string[]> {
   const { source, mounted = {} } = storedRevision(queries.view(), project, null) ?? {};
   if (source == null) return [];

@@ -30,6 +30,7 @@ import { checkProjectName } from './project-name.ts';
 import { writeService } from './write-service.ts';
 import { commonWrites } from '../../cluster/decide/locations/several-writers.ts';
 import { reasonOfWait } from '../../cluster/decide/updates/waiting-update.ts';
+import { hasFailure } from '../../cluster/decide/update.ts';
 import { rollbackVersion, serviceRollback } from '../../cluster/decide/service-change.ts';
 import { specWithReplicas } from '../../cluster/decide/replicas.ts';
 
@@ -228,7 +229,7 @@ export function summaryOf(
 function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['update'] {
   const { update, isRolledBackByHand = false, updatedMs } = service;
   // Scripts wait for Swarm's states of a rollback, also if it replaces no container.
-  if (isRolledBackByHand && update?.message == null) {
+  if (isRolledBackByHand && !hasFailure(service)) {
     const { startedMs = updatedMs, endedMs = updatedMs } = update ?? {};
     return {
       state: endedMs === null ? 'rollback_started' : 'rollback_completed',

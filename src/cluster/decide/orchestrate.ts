@@ -13,7 +13,7 @@ import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slot
 import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
-import { isPaused, presentUpdate, stepUpdate } from './update.ts';
+import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
 import { isServedFormer, restartOf } from './updates/restarts.ts';
 import { reasonOfWait } from './updates/waiting-update.ts';
@@ -175,11 +175,6 @@ function holdDependents(
       ? patch<'service'>(dependent, { failedDependency: service.name })
       : [];
   });
-}
-
-/** Whether its last update failed. */
-function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): boolean {
-  return (update?.message ?? null) !== null;
 }
 
 /**

@@ -15,7 +15,8 @@ import { isAway, isVacated } from '../../model/node-availability.ts';
 
 /**
  * Whether the task has to move to another node because its own is down, drained or shutting down, or has lost a label
- * that it needs. It also moves because it keeps failing there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
+ * that it needs. It also moves because it keeps failing there (failing-nodes.ts), or to even out the nodes
+ * (rebalance.ts).
  * Tasks with data on their node stay, and so does work that must run once (run-once.ts).
  * Stopped tasks have no reason to move.
  * orchestrate.ts creates the replacement, in the order of an update.

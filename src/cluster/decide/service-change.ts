@@ -110,7 +110,7 @@ export function rollbackVersion(service: ServiceObject): FormerVersion | null {
   return isRolledBack(service) ? null : service.previous;
 }
 
-/** Remembers the service before a change that keeps its version, such as a scale. `service rollback` returns to that. */
+/** Remembers for `service rollback` what a service was before a change that keeps its version, such as a scale. */
 export function withLastChange(before: ServiceObject | undefined, next: ServiceObject): ServiceObject {
   if (before?.specHash !== next.specHash) return next;
   const isSame =

@@ -9,7 +9,7 @@ import { freshStatus, isCurrent, isLeaving, type ProjectGraph, versionInSlot } f
 import { isMovedForCrashes } from './failures.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
-import type { Slot } from './update.ts';
+import { isSameVersion, type Slot } from './update.ts';
 import { awaitsOtherService } from './updates/passing-ports.ts';
 import { restartOf } from './updates/restarts.ts';
 import { dependenciesHold, verdictOfRestart } from './verdict.ts';
@@ -54,9 +54,7 @@ export function slotsOf(context: ServiceContext, wanted: readonly number[]): Fil
     );
     const outdated = staying.filter((task) => !current.includes(task));
     const [successor, ...surplus] = current.sort((a, b) => rank(a) - rank(b));
-    const hasFailed =
-      versionInSlot(service, slot).specHash !== service.specHash ||
-      versionInSlot(service, slot).forceCount !== service.forceCount;
+    const hasFailed = !isSameVersion(versionInSlot(service, slot), service);
     const isFetched = successor?.status.state === 'fetched' && successor.status.desired === 'fetched';
     const restart = isFree || successor === undefined ? null : restartOf(service, successor);
     const isRestartFree =

@@ -143,6 +143,11 @@ export function presentUpdate(service: ServiceObject): ServiceUpdate | null {
   return update != null && isSameVersion(update.to, service) ? update : null;
 }
 
+/** Whether the last update of a service has failed. */
+export function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): boolean {
+  return (update?.message ?? null) !== null;
+}
+
 export function isPaused(service: ServiceObject): boolean {
   const state = presentUpdate(service)?.state;
   return state === 'paused' || state === 'rollback_paused';

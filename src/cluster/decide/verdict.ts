@@ -15,7 +15,7 @@ import { awaitedRestartsMax } from '../restart.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
-import { isHalted, isSteady, presentUpdate } from './update.ts';
+import { hasFailure, isHalted, isSteady, presentUpdate } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
 import { activeSlots } from './updates/active-slots.ts';
 import type { Restart } from './updates/restarts.ts';
@@ -51,7 +51,7 @@ export function verdictOf(
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
   const hasFailed = ({ to }: Edge): boolean =>
-    to === service.failedDependency && project.services.get(to)?.update?.message != null;
+    to === service.failedDependency && hasFailure(project.services.get(to) ?? {});
   return combined([
     ...missingOwners(project, service),
     ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge) : verdictOfEdge(project, edge))),
@@ -60,7 +60,8 @@ export function verdictOf(
 
 /**
  * The same for a container that only starts again. It waits for the dependencies that start, too. A failed migration
- * or update doesn't hold it back. A former version ignores all failures, because it may not even have these dependencies.
+ * or update doesn't hold it back. A former version ignores all failures, because it may not even have these
+ * dependencies.
  */
 export function verdictOfRestart(
   project: ProjectGraph,

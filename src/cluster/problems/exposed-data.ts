@@ -72,7 +72,8 @@ export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
       fix:
         (hasVolume
           ? ''
-          : `First give that path a volume, with \`flotilla volume add PATH -p ${projectName}\` or the option --volume. `) +
+          : 'First give that path a volume, ' +
+            `with \`flotilla volume add PATH -p ${projectName}\` or the option --volume. `) +
         keptAdvice(name),
     };
   }

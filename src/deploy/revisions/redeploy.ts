@@ -270,5 +270,6 @@ function withFiles({ revision, projectName }: LoadedProject['source']): string {
   return revision?.commit === undefined
     ? "run `flotilla compose up` in the project's directory"
     : 'make this change in the repository; ' +
-        `for a changed variable, run \`flotilla git sync ${projectName}\` or, in its checkout, \`flotilla deploy -p ${projectName}\``;
+        `for a changed variable, run \`flotilla git sync ${projectName}\` ` +
+        `or, in its checkout, \`flotilla deploy -p ${projectName}\``;
 }

@@ -61,12 +61,13 @@ export function blameSparing(
   errors: readonly Diagnostic[],
 ): Diagnostic[] {
   const reasons = diagnostics.filter(({ path = '' }) => deployment.spared?.includes(path));
+  const reasonText = reasons.map(({ message }) => message).join('; ');
   return errors.map((one) =>
     // The errors of `checkRemainder` are these reasons.
     one.severity === 'error' && !reasons.some(({ code, path }) => code === one.code && path === one.path)
       ? {
           ...one,
-          message: `the rollback can't work: ${one.message}. The reason: ${reasons.map(({ message }) => message).join('; ')}`,
+          message: `the rollback can't work: ${one.message}. The reason: ${reasonText}`,
           hint: wholeRollbackHint(deployment),
         }
       : one,

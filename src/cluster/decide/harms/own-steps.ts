@@ -6,9 +6,12 @@ import type { Service } from '../../../model/project.ts';
 import type { View } from '../../state/view.ts';
 import { placesWrittenInFile, touches, type WrittenPlace } from '../locations/written-places.ts';
 
-/* The nodes report the state before a change. A step of the change itself, such as a migration, may alter that state. */
+/* The nodes report the state before a change. A step of the change, such as a migration, may alter that state. */
 
-/** Lists the services whose steps end before this one starts: the one-offs that it waits for, and its own `pre_start`. */
+/**
+ * Lists the services whose steps end before the service `name` starts: the one-offs that it waits for, and the service
+ * itself if it has `pre_start`.
+ */
 export function stepsBefore({ project, completed = [] }: PreparedDeployment, name: string): string[] {
   const hasOwnSteps = (project.services[name]?.pre_start ?? []).length > 0;
   const oneOffs = completedBefore(graphOf(project), name).filter((one) => !completed.includes(one));
