@@ -97,15 +97,14 @@ export function trialWatcher(parts: TrialParts): Controller<Work> {
 
 /** Stores the state before the release: how many requests have failed, and which outside databases answer. */
 async function measureBefore(parts: TrialParts, work: Work): Promise<void> {
-  const isRouted = (one: { readonly projectName: string }): boolean =>
-    one.projectName === work.projectName;
   const view = parts.records.read();
-  const routed = routedServices(view).filter(isRouted);
+  const routed = routedServices(view).filter((one) => one.projectName === work.projectName);
   const histories = routed.length === 0 ? [] : (await parts.survey()).histories;
-  const shares = routed.map((service) => {
+  const shares = routed.flatMap((service) => {
     const ids = routedServiceOf(view, service).routes.map((one) => one.id);
     const own = histories.filter((one) => ids.includes(one.routeId));
-    return [service.name, failedShare(own, formerPeriod(view, work), parts.clock.nowMs())] as const;
+    const share = failedShare(own, formerPeriod(view, work), parts.clock.nowMs());
+    return share === undefined ? [] : [[service.name, share] as const];
   });
   const databases = await Promise.all(
     outsideDatabasesOf(view, work.release).map((one) => reach(parts, one)),
@@ -132,24 +131,17 @@ async function watch(parts: TrialParts, work: Work, signal: AbortSignal): Promis
   const disturbedMs = disturbedMsOf(view, running, { problems, nowMs });
   if (disturbedMs !== undefined && disturbedMs >= (running.trial.disturbedMs ?? 0) + storedEveryMs)
     return note(parts, work, { disturbedMs });
-  const beginningsMs = problems.flatMap((one) => (one.projectName === projectName ? one.sinceMs : []));
-  if (!(await checkOutsideDatabases(parts, work, Math.max(0, ...beginningsMs)))) return;
+  const own = problems.filter((one) => one.projectName === projectName);
+  if (!(await checkOutsideDatabases(parts, work, Math.max(0, ...own.map((one) => one.sinceMs))))) return;
   const period = { recoveredMs: disturbedMs && disturbedMs + recoveryMs, nowMs };
   // The run would overwrite the verdict with its own result.
   const isRunOpen = recordOf(view, runRecords, projectName)?.value.some(
     (one) => one.releaseId === release.id && !isFinished(one),
   );
   if (!isComplete || isRunOpen === true || nowMs < (period.recoveredMs ?? 0)) return;
-  for (const problem of problems) {
-    if (problem.projectName !== projectName || problem.revision !== running.revision.number) continue;
-    const evidence = await evidenceOf(parts, { work, running, problem, period }, signal);
-    if (evidence === null) continue;
-    const kept = problem.subject.type === 'service' ? evidence.task?.status.evidence : undefined;
-    return convict(
-      parts,
-      { ...evidence, work, running, serviceName: problem.serviceName ?? '', kept },
-      signal,
-    );
+  for (const problem of own) {
+    const finding = await findingOf(parts, { work, running, problem, period }, signal);
+    if (finding !== null) return convict(parts, { ...finding, work, running }, signal);
   }
   // A server that exits with 0 counts as completed, so the service itself has no problem.
   for (const service of routedOnTrial(view, running)) {
@@ -180,52 +172,59 @@ async function reach({ clock }: TrialParts, address: Address): Promise<OutsideDa
   return { ...address, reachedMs: (await acceptsConnections(address, clock)) ? clock.nowMs() : 0 };
 }
 
-/** `reason`: why the new version stays all the same. */
-type Finding = Evidence & { readonly reason?: string | undefined };
-type Case = { readonly work: Work; readonly running: RunningTrial; readonly problem: ClusterProblem };
+type Finding = Evidence & {
+  readonly serviceName: string;
+  /** Why the new version stays all the same. */
+  readonly reason?: string | undefined;
+  /** The output at the container's last failure. Without it, the log is read. */
+  readonly kept?: TaskEvidence | undefined;
+};
+type Case = { readonly work: Work; readonly running: RunningTrial };
 
-async function evidenceOf(
+/** Judges a problem. That of a route only prompts the comparison of the versions, so it may have begun at any time. */
+async function findingOf(
   parts: TrialParts,
-  { work, running, problem, period }: Case & { readonly period: Period },
+  {
+    work,
+    running,
+    problem,
+    period,
+  }: Case & { readonly problem: ClusterProblem; readonly period: Period },
   signal: AbortSignal,
 ): Promise<Finding | null> {
-  const { trial, previous } = running;
+  const { trial, revision, previous } = running;
+  const { serviceName = '', sinceMs } = problem;
   const view = parts.records.read();
-  const service = servicesOfProject(view, work.projectName).find(
-    (one) => one.name === problem.serviceName,
-  );
+  const service = servicesOfProject(view, work.projectName).find((one) => one.name === serviceName);
   if (service === undefined) return null;
-  if (problem.subject.type === 'service')
-    return evidenceOfContainers(containersOf(view, service), { ...period, sinceMs: problem.sinceMs });
-  if (problem.kind !== 'route-failing') return null;
-  const visits = await parts.visits(work.projectName, service.name, signal);
-  const text = evidenceOfRequests(visits, {
-    ...period,
-    formerMs: formerPeriod(view, work),
-    deployedMs: beginningOf(trial),
-    failedBefore: trial.failedShares?.[service.name] ?? 0,
-    mayFailFromOutside: mayFailFromOutside(view, service),
-  });
+  if (problem.subject.type === 'service' && problem.revision === revision.number) {
+    const evidence = evidenceOfContainers(containersOf(view, service), { ...period, sinceMs });
+    return evidence && { ...evidence, serviceName, kept: evidence.task?.status.evidence };
+  }
+  if (problem.kind !== 'route-failing' || problem.causedBy !== undefined) return null;
   const changed = changedSince(view, previous);
   const task = [service, ...dependenciesOf(view, service)]
     .flatMap((one) => (changed.includes(one.name) ? containersOf(view, one) : []))
     .find((one) => !one.isDone);
+  if (task === undefined || revision.deployment?.failingBefore?.includes(serviceName) === true)
+    return null;
+  const visits = await parts.visits(work.projectName, serviceName, signal);
+  const text = evidenceOfRequests(visits, {
+    ...period,
+    formerMs: formerPeriod(view, work),
+    deployedMs: beginningOf(trial),
+    failedBefore: trial.failedShares?.[serviceName],
+    mayFailFromOutside: mayFailFromOutside(view, service),
+  });
   if (text === null) return null;
-  return {
-    text: `${service.name} ${text}`,
-    task,
-    reason: reasonToStay(view, running, { service, visits }),
-  };
+  const reason = reasonToStay(view, running, { service, visits });
+  return { serviceName, text: `${serviceName} ${text}`, task, reason };
 }
-
-/** `kept`: the output at the container's last failure. Without it, the log is read. */
-type Conviction = Finding &
-  Omit<Case, 'problem'> & { readonly serviceName: string; readonly kept?: TaskEvidence | undefined };
 
 /** Fails the trial, unless a last look at the other services finds another cause. */
 async function convict(
   parts: TrialParts,
-  { work, running, serviceName, text, task, reason, kept }: Conviction,
+  { work, running, serviceName, text, task, reason, kept }: Finding & Case,
   signal: AbortSignal,
 ): Promise<void> {
   const { records, clock } = parts;
@@ -240,12 +239,7 @@ async function convict(
           task.containerName,
           kept ?? { log: await parts.lastLines(task, signal), health: null },
         );
-  const verdict = {
-    serviceName,
-    evidence: text,
-    output,
-    reasonToStay: reason,
-  };
+  const verdict = { serviceName, evidence: text, output, reasonToStay: reason };
   await records.write((view, idGenerator) => {
     const nowMs = clock.nowMs();
     const present = runningTrial(view, work.projectName, nowMs);

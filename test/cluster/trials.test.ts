@@ -10,7 +10,7 @@ const comparison = {
   deployedMs: 60_000,
   nowMs: 120_000,
   recoveredMs: undefined,
-  failedBefore: 0,
+  failedBefore: undefined,
   mayFailFromOutside: true,
 };
 
@@ -38,7 +38,13 @@ test.for([
   ['the home page fails beside a health page', [asks('a', '/', anew), asks('b', '/up', never)], {}],
   ['every second request fails', [asks('a', '/', (second) => anew(second) && second % 2 === 0)], {}],
   ['one page fails for everybody', [crowd('/cart', anew), crowd('/', never)], {}],
-  ['many new addresses fail for many clients', [crowd('/item/#', always, 60)], {}],
+  ['no address repeats', [asks('a', '/item/#', anew)], {}],
+  [
+    'no address repeats, beside a health page',
+    [asks('a', '/item/#', anew), asks('b', '/up', never)],
+    {},
+  ],
+  ['the log has lost the former requests', [crowd('/item/#', always, 60)], { failedBefore: 0 }],
   [
     'it fails late, and relies on nothing',
     [asks('a', '/', (second) => second > 90)],
@@ -57,6 +63,7 @@ test.for([
     {},
   ],
   ['several clients ask for one new failing address', [crowd('/hook', always, 65)], {}],
+  ['a crawler with many addresses is the only visitor', [crowd('/item/#', always, 60)], {}],
   ['a scanner finds many failing addresses', [asks('x', '/#.php', always, 65)], {}],
   ['a client sends bad input to the home page', [asks('x', '/', always, 60), asks('a', '/', never)], {}],
   ["that client has the visitor's address", [asks('a', '/', always, 60), asks('a', '/', never)], {}],
