@@ -28,9 +28,26 @@ test.for([
   [{ at: '2026-01-31T23:30-05:00' }, 'its oldest one is'],
   [{ at: '2024-02-29' }, 'its oldest one is'],
   [{ at: '30d' }, 'its oldest one is'],
+  [{ at: '1h30m' }, 'its oldest one is'],
+  [{ at: '02.12.2025 14:30' }, 'can mean several times'],
+  [{ at: '5' }, 'can mean several times'],
   [{ at: 'noon' }, '--at takes a time'],
   [{ at: '' }, '--at takes a time'],
   [{ at: '5m', snapshot: 'old' }, 'give one of them'],
 ])('%o is refused', ([options, message]) => {
   expect(() => choose(options)).toThrow(message);
+});
+
+test('a time or a date alone is local', () => {
+  const nowMs = new Date(2026, 2, 1, 15).getTime();
+  expect(['14:06', '2026-02-28'].map((at) => restoreTimeOf({ at }, nowMs))).toEqual([
+    new Date(2026, 2, 1, 14, 6).getTime(),
+    new Date(2026, 1, 28).getTime(),
+  ]);
+});
+
+test('for an earlier time, the hint names the backup of another installation', () => {
+  expect(() => choose({ at: '2h' })).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining('--snapshot staging') }),
+  );
 });
