@@ -55,3 +55,10 @@ test('an upgrade and its restore keep the syntax of mounts and variables', () =>
   expect(parse(next)).toEqual(parse(text.replace('17', '18').replace('/data', '')));
   expect(parse(withDatabasesOf(next.replace('A=b', 'A=b, PGDATA=/x'), text))).toEqual(parse(text));
 });
+
+test('the tag of pgvector keeps its form, and the tag of a series is not older than its versions', () => {
+  expect([tagFor('18', 'pg17'), tagFor('18', 'pg17-trixie')]).toEqual(['pg18', 'pg18-trixie']);
+  const wayTo = (tag) =>
+    upgradeWayOf('redis', { environment: {}, tag: '8.2' }, { environment: {}, tag });
+  expect(['8', '8.0', '7'].map(wayTo)).toEqual(['in-place', 'backwards', 'backwards']);
+});

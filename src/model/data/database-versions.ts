@@ -25,7 +25,9 @@ export function serverVersionOf(kind: DatabaseKind, { environment, tag }: Versio
 
 export function upgradeWayOf(kind: DatabaseKind, present: VersionFacts, next: VersionFacts): UpgradeWay {
   const [from, to] = [serverVersionOf(kind, present), serverVersionOf(kind, next)];
-  if (from !== '' && to !== '' && compareVersions(to, from, 2) < 0) return 'backwards';
+  // A tag such as `8` stands for the newest version of its series.
+  if (from !== '' && to !== '' && !from.startsWith(`${to}.`) && compareVersions(to, from, 2) < 0)
+    return 'backwards';
   if (kind !== 'postgres') return 'in-place';
   const isSameMajor = from !== '' && from.split('.')[0] === to.split('.')[0];
   return isSameMajor && debianOf(present) === debianOf(next) ? 'in-place' : 'dump';
@@ -39,6 +41,8 @@ export function postgresMajorOf({ entrypoint, cmd, env }: ImageConfig): string |
 
 /** Returns the tag for a version. Without a variant of its own, it keeps the present one, such as `-trixie`. */
 export function tagFor(version: string, presentTag: string): string {
+  if (/^\d+$/.test(version) && /\bpg\d+/.test(presentTag))
+    return presentTag.replace(/\bpg[\d.]+/, `pg${version}`);
   return version.includes('-') ? version : version + (/-.*/.exec(presentTag)?.[0] ?? '');
 }
 

@@ -142,7 +142,7 @@ test.for(['17', '18'])(
     isUpgrading = false;
     const confirmed = await Promise.all(writers);
     expect(code, stderr).toBe(0);
-    expect(stderr).toContain(`stay in the kept volume: hidden${major}`);
+    expect(stderr).toContain(`ALLOW_CONNECTIONS false: hidden${major}`);
     for (const [name, count] of confirmed) {
       // A session may end between its commit and the confirmation.
       const stored = Number(await sql(`select n from counters where name = '${name}'`));

@@ -64,9 +64,6 @@ echo closed
 const nameOmissions = `
 sql -d template1 -c "SELECT 'a dump lacks the settings of ALTER SYSTEM, so set these again: ' || string_agg(name, ', ')
   FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' HAVING count(*) > 0" >&2
-sql -d template1 -c "SELECT 'a dump lacks databases with ALLOW_CONNECTIONS false, so these stay in the kept volume: '
-  || string_agg(datname, ', ') FROM pg_database
-  WHERE NOT datallowconn AND datname <> 'template0' HAVING count(*) > 0" >&2
 `;
 
 export const dumpForUpgrade: string = enter + postgresDump + nameOmissions;

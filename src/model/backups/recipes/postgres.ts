@@ -15,6 +15,9 @@ sql -d template1 -c '' 2>/dev/null || export PGHOST=127.0.0.1
 `;
 
 export const postgresDump: string = `${postgresLogin}pg_dumpall -w --clean --if-exists
+sql -d template1 -c "SELECT 'a dump lacks these databases, which have ALLOW_CONNECTIONS false: '
+  || string_agg(datname, ', ') FROM pg_database
+  WHERE NOT datallowconn AND datname <> 'template0' HAVING count(*) > 0" >&2
 `;
 
 /** Defines `drop_databases CONDITION DATABASE`, which works from a session in DATABASE. */
