@@ -20,7 +20,7 @@ jobs:
           - release-check PART=vm
           - bench ONLY=all RUNS=1
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The tests of upgrades build earlier releases.
           fetch-depth: 0
@@ -33,7 +33,7 @@ jobs:
       - if: always()
         run: sudo chmod -R a+rX .cache
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ strategy.job-index }}
           path: |
@@ -44,15 +44,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: sudo env "PATH=$PATH" make setup
       - run: sudo scripts/try-official-images.sh
   macos:
     runs-on: macos-15
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
         with:
           node-version: 24
       - run: npm install --global "git+file://$PWD#$(git rev-parse HEAD)"

@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The tests of upgrades build earlier releases.
           fetch-depth: 0
@@ -25,7 +25,7 @@ jobs:
       - if: failure()
         run: sudo chmod -R a+rX .cache
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: daemon-logs
           path: .cache/test-logs
