@@ -161,6 +161,7 @@ const volumeStep = named(
       series,
       installation,
       newestId: optional(text),
+      openLosses: optional(listOf(suspectedLoss)),
     }),
     restore: object({
       kind: oneOf('restore'),

@@ -110,9 +110,9 @@ export function rivalsOf(parts: Parts, claim: Claim, own?: AbortController): Riv
   });
 }
 
-/** Whether an operation that nothing can make fail, such as a standby copy, would begin at once. */
-export function isFree(parts: Parts, claim: Claim): boolean {
-  return storedRival(parts, claim) === undefined && rivalsOf(parts, claim).length === 0;
+/** What an operation that nothing can make fail, such as a standby copy, would wait for; undefined if nothing. */
+export function obstacleOf(parts: Parts, claim: Claim): string | undefined {
+  return (storedRival(parts, claim) ?? rivalsOf(parts, claim)[0])?.reason;
 }
 
 function storedRival(parts: Parts, claim: Claim): StoredClaim | undefined {

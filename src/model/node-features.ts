@@ -21,6 +21,13 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  rememberedLosses: {
+    since: '0.7.1',
+    name: 'remembering a loss in the schedule of a volume',
+    needs: 'node',
+    node: withVolume,
+    until: 'It ends when the data has grown again.',
+  },
   comparedChanges: {
     since: '0.7',
     name: 'stopping a change that hides data or locks an application out',

@@ -2,7 +2,7 @@ import { createCipheriv, createHash, randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { poly1305 } from '@noble/ciphers/_poly1305.js';
-import { decideThinning } from '../../src/model/backups/retention.ts';
+import { decideRetention } from '../../src/model/backups/retention.ts';
 import { timed } from './harness.ts';
 
 // Real runs would need an hour to fill a repository, so this writes restic's files itself.
@@ -51,7 +51,7 @@ function keptTimes(newestMs: number): number[] {
     parts: [],
     timeMs: newestMs - age * everyMs,
   })).toReversed();
-  const expired = new Set(decideThinning(all, { keep: 7, newestId: '0.' }).expired);
+  const expired = new Set(decideRetention(all, { isFrequent: true, keep: 7, newestId: '0.' }).expired);
   return all.flatMap(({ id, timeMs }) => (expired.has(id) ? [] : timeMs));
 }
 

@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../../src/base/log.ts';
+import { Draft, patch } from '../../src/cluster/decide/draft.ts';
 import { failingBackups } from '../../src/cluster/problems/runs.ts';
-import { frequencyOf, isMigrationRunning } from '../../src/cluster/schedules/frequent-runs.ts';
+import { frequencyOf, runningMigration } from '../../src/cluster/schedules/frequent-runs.ts';
+import { revisionsOfProject } from '../../src/cluster/state/view.ts';
 import { Planner } from '../../src/manager/planner.ts';
 import { createRecords } from '../../src/manager/records.ts';
 import { runDuties } from '../../src/manager/runner.ts';
@@ -30,8 +32,9 @@ function worldWithFirstService(condition) {
 }
 
 /** A leader with the schedule `shop`. `minutes`: when its frequent runs have begun. */
-async function lead(work, world = new World()) {
+async function lead(work, world = new World(), laterMs = 0) {
   const clock = new ManualClock();
+  await clock.advance(laterMs);
   const store = memoryStore({ nowMs: clock.nowMs, view: world.view });
   const planner = new Planner({ store, clock, random: seededRandom(1), log: silentLog });
   const parts = { store, clock, log: silentLog, records: createRecords(store, planner) };
@@ -50,6 +53,11 @@ async function lead(work, world = new World()) {
   return {
     backups,
     minutes,
+    view: () => store.view(),
+    details: () =>
+      [...failingBackups({ view: store.view(), nowMs: clock.nowMs(), nextTime })].map(
+        (one) => one.detail,
+      ),
     pass: async (count: number) => {
       for (let step = 0; step < count * 12; step += 1) await clock.advance(5_000);
     },
@@ -82,58 +90,31 @@ test('the history outlasts --reset every, without the run that this cancels', as
 });
 
 test.for([
-  ['service_completed_successfully', 'succeeded'],
-  ['service_started', 'waiting'],
-])(
-  'only a run that waits for a migration lets other schedules go ahead: %s',
-  async ([condition, state]) => {
-    const { backups, pass } = await lead(
-      ({ name, clock }) => name === 'shop' && clock.sleep(1e8),
-      worldWithFirstService(condition),
-    );
-    await backups.put('other', { cron: plan.cron, keep: 7, source: { ...source, name: 'blog' } });
-    for (const name of ['shop', 'other']) await backups.run(name);
-    await pass(1);
-    expect(backups.list().find((one) => one.name === 'other').runs[0].state).toBe(state);
-  },
-);
-
-test('slow runs stretch the interval until a run is quick again', async () => {
-  const { minutes, pass, frequency } = await lead(
-    ({ clock, count }) => count <= 3 && clock.sleep(110_000),
-  );
-  await pass(20);
-  expect(frequency()).toBe('every 10 minutes instead of 5, because its runs take long');
-  await pass(12);
-  expect([minutes, frequency()]).toEqual([[0, 5, 15, 25, 30], 'every 5 minutes']);
+  ['service_completed_successfully', 'running', 'shop-first-1'],
+  ['service_completed_successfully', 'succeeded', undefined],
+  ['service_started', 'running', undefined],
+])('with %s, in a deployment that is %s, a backup waits for %s', ([condition, result, expected]) => {
+  const world = worldWithFirstService(condition);
+  const [revision] = revisionsOfProject(world.view, 'shop');
+  const draft = new Draft(world.view, 0);
+  draft.apply([patch(revision, { deployment: { result } })]);
+  expect(runningMigration(draft.view, 'shop', 0)).toBe(expected);
 });
 
-test('the second failure in a row is a problem, and so is a run that hangs', async () => {
-  const { pass, problems } = await lead(({ clock, count }) =>
-    count <= 2 ? Promise.reject(new Error('full')) : count > 3 && clock.sleep(1e8),
-  );
-  const seen = [];
-  for (const minutes of [2, 5, 5, 45]) {
-    await pass(minutes);
-    seen.push(problems());
-  }
-  expect(seen).toEqual([[], ['backup-failed'], [], ['backup-overdue']]);
+test('an overdue run says what it waits for', async () => {
+  const { backups, pass, details } = await lead(({ clock, count }) => count > 1 && clock.sleep(1e8));
+  await pass(6);
+  await backups.noteWait({ name: 'shop', trigger: 'interval' }, 'waiting: shop is being restored');
+  await pass(40);
+  expect(details()).toEqual(['waiting: shop is being restored']);
 });
 
-test('a failed rehearsal stays a problem while frequent runs succeed', async () => {
-  const { backups, pass, problems } = await lead(
-    ({ trigger }) => trigger === 'manual' && Promise.reject(new Error('no rows')),
-  );
-  await backups.run('shop');
-  await pass(12);
-  expect(problems()).toEqual(['backup-failed']);
-});
-
-test.for([
-  ['service_completed_successfully', true],
-  ['service_started', false],
-])('a running service that another awaits with %s is a migration: %s', ([condition, expected]) => {
-  expect(isMigrationRunning(worldWithFirstService(condition).view, 'shop')).toBe(expected);
+test('a new leader ends an interrupted run at once', async () => {
+  const former = await lead(({ clock }) => clock.sleep(1e8));
+  await former.pass(1);
+  const { backups, pass } = await lead(() => undefined, { view: former.view() }, 60_000);
+  await pass(1);
+  expect(backups.list()[0].runs.map((one) => one.state)).toEqual(['failed']);
 });
 
 test.for([

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decideThinning } from '../../src/model/backups/retention.ts';
+import { decideRetention } from '../../src/model/backups/retention.ts';
 import { keepAll } from '../../src/model/schedules/schedules.ts';
 import { fc } from '../property.ts';
 
@@ -20,7 +20,7 @@ function play(hours: number, partAt = (_run: number) => ({}), keep = 7) {
       parts: isPartial ? [] : [part],
     });
     if (run % 18 !== 0) continue;
-    const decided = decideThinning(all, { keep, newestId: `${run}.` });
+    const decided = decideRetention(all, { isFrequent: true, keep, newestId: `${run}.` });
     all = all.filter(({ id }) => !decided.expired.includes(id));
     for (const { backup } of decided.losses) losses.add(backup);
   }

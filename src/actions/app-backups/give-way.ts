@@ -1,4 +1,4 @@
-import { isMigrationRunning } from '../../cluster/schedules/frequent-runs.ts';
+import { runningMigration } from '../../cluster/schedules/frequent-runs.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import { type Command, lockFor } from '../data-steps/command.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
@@ -17,10 +17,11 @@ export async function givingWay<T>(
   save: (own: Command) => Promise<T>,
 ): Promise<T> {
   const { queries, store, clock } = command.context;
-  const isMigrating = (): boolean => isMigrationRunning(queries.view(), project);
+  const migration = (): string | undefined => runningMigration(queries.view(), project, clock.nowMs());
+  const isMigrating = (): boolean => migration() !== undefined;
   const revisionId = (): string | undefined => presentRevisionOf(queries, project)?.id;
   for (;;) {
-    await waitWhile(command, 'Migration', isMigrating);
+    await waitWhile(command, `Migration in ${migration()}`, isMigrating);
     using lock = await lockFor(command, { operation: 'frequent backup', project });
     if (isMigrating()) continue;
     // Rollbacks and one-off containers take no lock.

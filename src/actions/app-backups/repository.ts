@@ -30,7 +30,7 @@ export type Archive = {
   readonly repository: Repository;
   readonly installation: string | undefined;
   /** The snapshots of all its backups, oldest first. */
-  readonly list: () => Promise<Snapshot[]>;
+  readonly list: (onUnreadable?: (message: string) => void) => Promise<Snapshot[]>;
 };
 
 /**
@@ -86,8 +86,10 @@ export function archiveOf(
     variables,
     repository,
     installation,
-    list: async () =>
-      (await listSnapshots(repository, tagsOf({ application: project }).join())).filter(isVisible),
+    list: async (onUnreadable) =>
+      (await listSnapshots(repository, tagsOf({ application: project }).join(), onUnreadable)).filter(
+        isVisible,
+      ),
   };
 }
 

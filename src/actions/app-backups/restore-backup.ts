@@ -28,6 +28,7 @@ import { giveUpRestore } from './restore-record.ts';
 import { fetchEntry } from '../data-steps/restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
+import { reviewLosses } from '../data-steps/loss-warning.ts';
 import { claimedFor } from './targets.ts';
 import { loadContents } from './file-contents.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
@@ -84,6 +85,10 @@ export async function restoreApplication(
       );
     throw error;
   });
+  const volumes = source.backup.parts.flatMap(({ kind, name }) =>
+    kind === 'volume' ? { kind, name } : [],
+  );
+  await reviewLosses(command, [{ kind: 'application', name: project }, ...volumes]);
   if (source.backup.missing === undefined && !isDataOnly && hasSavedData(source.backup))
     await noteBackup(command, `proved/${from}`, []);
   if (from === project && applicationScheduleOf(context.queries.view(), project) === undefined)

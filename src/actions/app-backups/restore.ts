@@ -7,6 +7,7 @@ import { type Manifest, type Part, partText } from '../../model/backups/manifest
 import { readOnlyParts } from '../../model/backups/read-only-parts.ts';
 import {
   asideOf,
+  lastBackupRecords,
   lostDataRecords,
   type RestoreRecord,
   restoreRecords,
@@ -459,10 +460,13 @@ async function loadDump(
     suffix,
     command: load,
     container,
-  }).catch((error: unknown) => {
+  }).catch(async (error: unknown) => {
     // Only the dump of a backup can be read with another command.
     if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || error.hint !== undefined || part.snapshot === '')
       throw error;
+    // An earlier restore no longer proves that the backups can be restored.
+    if (context.queries.record(lastBackupRecords, `proved/${project}`) !== null)
+      await context.records.edit((table) => table.remove(lastBackupRecords, `proved/${project}`));
     throw backupFailure(
       error.message,
       `to read the dump with another command, add: --load '${part.name}=COMMAND'`,

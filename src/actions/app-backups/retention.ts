@@ -40,7 +40,7 @@ export async function tidyBackups(command: Command, wanted: Wanted): Promise<voi
   const isDone = await tidySeries(
     command,
     { ...series, repository: archive.variables, briefWaitMs },
-    () => removeOld(command, wanted),
+    (openLosses) => removeOld(command, wanted, openLosses),
   );
   if (isDone && frequent !== undefined)
     await (await context.schedules.backups()).noteUpkeep(series.name, { thinnedMs: nowMs });
@@ -76,9 +76,11 @@ async function partsOf(archive: Archive, manifest: Snapshot): Promise<readonly P
 async function removeOld(
   { context }: Command,
   { archive, series, frequent, newestId }: Wanted,
+  openLosses: Run['openLosses'],
 ): Promise<Tidied> {
   const isFrequent = frequent !== undefined;
-  const all = await archive.list();
+  const unreadable: string[] = [];
+  const all = await archive.list((line) => unreadable.push(line));
   const own = all.filter((one) => factOf(one, 'installation') === archive.installation);
   const { expired, ...tidied } = await forgetOld(context, archive.repository, {
     series,
@@ -87,9 +89,12 @@ async function removeOld(
     snapshots: all.filter(isManifest),
     partsOf: async (one) => (await partsOf(archive, one)).map((part) => sizedPart(part, all)),
     isFrequent,
+    openLosses,
     isPruned: !isFrequent && own.every(isManifest),
   });
   if (tidied.removalFailure !== undefined || series.keep === keepAll) return tidied;
+  // The parts of a manifest that can't be read look like those of an unfinished backup.
+  if (unreadable.length > 0) return { ...tidied, removalFailure: unreadable[0] };
   // The manifests have gone first, so that no listed backup ever lacks a part.
   const kept = own.filter((one) => isManifest(one) && !expired.includes(one.id));
   const complete = new Set(kept.map((one) => factOf(one, 'set')));

@@ -47,8 +47,9 @@ export async function backUpStore(
       await tidySeries(
         { context, signal: caller.signal, report },
         { ...series, repository: repository.variables },
-        async () =>
+        async (openLosses) =>
           forgetOld(context, repository, {
+            openLosses,
             series,
             installation,
             newestId: snapshot,

@@ -3,13 +3,8 @@ import { timeout } from '../../base/clock.ts';
 import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
-import type { SuspectedLoss } from '../../model/backups/records.ts';
-import {
-  decideRetention,
-  type SizedBackup,
-  type SizedPart,
-  decideThinning,
-} from '../../model/backups/retention.ts';
+import { lossRecords, rememberedLosses, type SuspectedLoss } from '../../model/backups/records.ts';
+import { decideRetention, type SizedBackup, type SizedPart } from '../../model/backups/retention.ts';
 import { factOf, inheritedSnapshot, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
@@ -31,6 +26,7 @@ export type Run = {
   readonly partsOf: (snapshot: Snapshot) => Promise<readonly SizedPart[]>;
   readonly isPruned?: boolean;
   readonly isFrequent?: boolean;
+  readonly openLosses?: readonly SuspectedLoss[] | undefined;
 };
 
 /** A node before 0.4.0 reports neither of these. */
@@ -41,6 +37,8 @@ export type Tidied = {
 
 /** A schedule that keeps all backups looks for losses in this many, because measuring takes time. */
 const comparedMax = 60;
+/** A frequent one only looks once an hour, and has its sizes in tags. */
+const comparedFrequentMax = 360;
 
 /** By schedule and snapshot. Measuring a snapshot can take a run of restic, and its result never changes. */
 const measured = derived((_engine: Engine) => new Map<string, Map<string, readonly SizedPart[]>>());
@@ -57,10 +55,13 @@ export async function forgetOld(
     partsOf,
     isPruned = true,
     isFrequent = false,
+    openLosses = [],
   }: Run,
 ): Promise<Tidied & { readonly expired: readonly string[] }> {
-  const own = ofSchedule(snapshots, { schedule, installation }).slice(
-    keep === keepAll ? -comparedMax : 0,
+  const count = keep !== keepAll ? Infinity : isFrequent ? comparedFrequentMax : comparedMax;
+  const own = ofSchedule(snapshots, { schedule, installation }).filter(
+    ({ id }, index, all) =>
+      index >= all.length - count || openLosses.some((one) => id.startsWith(one.backup)),
   );
   const inherited = inheritedSnapshot(snapshots, { schedule, installation });
   const backups: SizedBackup[] = [];
@@ -84,13 +85,13 @@ export async function forgetOld(
       });
   }
   measured(engine).set(schedule, new Map(backups.map(({ id, parts }) => [id, parts])));
-  const decide = isFrequent ? decideThinning : decideRetention;
-  const { expired, kept, losses } = decide(backups, { keep, newestId, skipsWeekly });
+  const keeping = { keep, newestId, skipsWeekly, isFrequent, openLosses };
+  const { expired, kept, losses } = decideRetention(backups, keeping);
   for (const [reason, ids] of kept) {
     const shortIds = ids.map((id) => id.slice(0, 8)).join(' ');
     // A command to paste must not remove the only backups of lost data.
     const advice = losses.some((one) => ids.includes(one.backup))
-      ? `the newest one has far less data, so keep ${shortIds} unless that data was deleted on purpose`
+      ? `the newest one may lack that data, so keep ${shortIds} unless that data was deleted on purpose`
       : `once that data is not needed: restic -r REPOSITORY forget --prune ${shortIds}`;
     repository.warn(`kept ${counted(ids.length, 'older snapshot')}, because ${reason} (${advice})`);
   }
@@ -123,7 +124,7 @@ type Tidying = Run['series'] & {
 export async function tidySeries(
   { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
   { name, repository, briefWaitMs }: Tidying,
-  tidy: () => Promise<Tidied>,
+  tidy: (openLosses: readonly SuspectedLoss[]) => Promise<Tidied>,
 ): Promise<boolean> {
   using late = timeout(context.clock, briefWaitMs ?? removalWaitMs);
   const waiting = { context, report, signal: AbortSignal.any([signal, late]) };
@@ -134,7 +135,9 @@ export async function tidySeries(
   const { losses, removalFailure }: Tidied =
     lock === null
       ? { removalFailure: 'another backup or a restore keeps the repository busy' }
-      : await tidy().catch(asRemovalFailure);
+      : await tidy(rememberedLosses(context.queries.record(lossRecords, name)?.value)).catch(
+          asRemovalFailure,
+        );
   signal.throwIfAborted();
   const backups = await context.schedules.backups();
   if (losses !== undefined) await backups.noteLosses(name, losses);

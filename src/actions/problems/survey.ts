@@ -1,7 +1,9 @@
 import { getNodeReport } from '../../api/status.ts';
 import { derived } from '../../base/derived.ts';
 import { createPacer } from '../../base/pacer.ts';
+import { obstacleOf } from '../../manager/data-lock.ts';
 import { problemsOfStore } from '../../manager/problems/list.ts';
+import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
@@ -68,6 +70,7 @@ async function problemsFrom(
     nowMs: clock.nowMs(),
     reports: answers.reports,
     ownData: answers.ownData,
+    copyObstacleOf: (group: DataGroup) => obstacleOf(context, { operation: 'copy', group }),
     histories: historiesOf(answers.proxies),
     // A proxy that has not answered in time may well be running.
     proxyErrors: problemsOf(answers.proxies.filter((one) => one.report !== null || one.isOutdated)),

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/app-error.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
-import { isFree, restoreOf } from '../../manager/data-lock.ts';
+import { obstacleOf, restoreOf } from '../../manager/data-lock.ts';
 import type { Controller, Due } from '../../manager/runner.ts';
 import { importRecords } from '../../model/backups/docker-import.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
@@ -58,7 +58,7 @@ function imports(context: ManagerContext): Unfinished[] {
     .map(({ key: id }) => ({
       key: `import ${id}`,
       pauses,
-      hasCommand: () => !isFree(context, importClaim(id)),
+      hasCommand: () => obstacleOf(context, importClaim(id)) !== undefined,
       end: (command) => locked(command, importClaim(id), (own) => settle(own, id)),
       note: (failure) => noteImportFailure(context, id, failure),
     }));

@@ -7,11 +7,13 @@ import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/back
 import { dueShares } from '../../model/backups/read-back.ts';
 import {
   lastBackupRecords,
+  lossRecords,
   type ReadBack,
+  rememberedLosses,
   type SuspectedLoss,
   upkeepRecords,
 } from '../../model/backups/records.ts';
-import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
+import { decideRetention, type Keeping, type SizedBackup } from '../../model/backups/retention.ts';
 import { supports } from '../../model/node-version.ts';
 import { type BackupPlan, backupRecords } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
@@ -41,12 +43,12 @@ export async function performBackup(
     name,
     plan: { source, keep, everyMs, skipsReadBack = false, skipsWeekly = false },
   } = run;
+  const backups = await schedules.backups();
   const frequent =
     everyMs === undefined
       ? undefined
       : { isDaily: isDailyRun(context, run), everyMs, onSaved: run.onSaved };
-  if (frequent?.isDaily === true)
-    await (await schedules.backups()).noteUpkeep(name, { dailyMs: undefined });
+  if (frequent?.isDaily === true) await backups.noteUpkeep(name, { dailyMs: undefined });
   const notes: string[] = [];
   const warn = (warning: string): void => void notes.push(warning);
   const caller: Caller = { via: 'socket', nodeId, peer: null, token: null, onNode: null, signal, warn };
@@ -61,13 +63,21 @@ export async function performBackup(
     const file = `${name}-${stamp}.backup`;
     const made = await here.call(backupStore, { body: { path: `${source.dir}/${file}` } }, signal);
     const { path } = made;
-    const losses = await removeOldFiles(source.dir, { ...series, made, warn });
-    await (await schedules.backups()).noteLosses(name, losses);
+    const openLosses = rememberedLosses(context.queries.record(lossRecords, name)?.value);
+    await backups.noteLosses(
+      name,
+      await removeOldFiles(source.dir, { ...series, openLosses, made, warn }),
+    );
     return [`${path} on ${facts.hostname}`, ...notes].join('; ');
   }
   const command: Command = {
     ...(await unattended(context, signal)),
-    report: (event) => (event.kind === 'warning' ? warn(event.message) : undefined),
+    report: (event) => {
+      if (event.kind === 'warning') warn(event.message);
+      if (event.kind !== 'progress' || !['Waiting', 'Ended'].includes(event.text)) return;
+      const wait = event.status === 'done' ? undefined : `waiting: ${event.details ?? event.id}`;
+      backups.noteWait(run, wait).catch((error: unknown) => warn(messageOf(error)));
+    },
   };
   let made: string;
   if (source.kind === 'store-snapshot') {
@@ -89,7 +99,7 @@ export async function performBackup(
   const wasDamaged = context.queries.record(upkeepRecords, name)?.value.readBack?.damage !== undefined;
   const readBack =
     skipsReadBack && !wasDamaged ? undefined : await checkRepository(command, name, source);
-  await (await schedules.backups()).noteUpkeep(name, { readBack });
+  await backups.noteUpkeep(name, { readBack });
   if (readBack?.damage !== undefined) {
     await shareDamage(context, source.repository, readBack);
     throw backupFailure(
@@ -116,8 +126,7 @@ export async function performBackup(
         : 'a copy of the application has started, but the backup has no data, or lacks some',
     );
   }
-  if (frequent !== undefined)
-    await (await schedules.backups()).noteUpkeep(name, { dailyMs: clock.nowMs() });
+  if (frequent !== undefined) await backups.noteUpkeep(name, { dailyMs: clock.nowMs() });
   return [`saved as snapshot ${made}`, ...notes].join('; ');
 }
 
@@ -187,14 +196,11 @@ async function removeOldFiles(
   dir: string,
   {
     name,
-    keep,
-    skipsWeekly,
     made,
     warn,
-  }: {
+    ...keeping
+  }: Omit<Keeping, 'newestId'> & {
     readonly name: string;
-    readonly keep: number;
-    readonly skipsWeekly?: boolean;
     readonly made: Pick<BackupReport, 'path' | 'clusterId'>;
     readonly warn: (warning: string) => void;
   },
@@ -209,11 +215,7 @@ async function removeOldFiles(
       timeMs: Date.parse(id.slice(name.length).replace(stampPattern, '$1-$2-$3T$4:$5:00Z')),
       parts: [{ name: 'the store', sizeBytes: (await fileFacts(`${dir}/${id}`))?.sizeBytes ?? 0 }],
     });
-  const { expired, kept, losses } = decideRetention(all, {
-    keep,
-    skipsWeekly,
-    newestId: basename(made.path),
-  });
+  const { expired, kept, losses } = decideRetention(all, { ...keeping, newestId: basename(made.path) });
   for (const [reason, ids] of kept) warn(`kept ${counted(ids.length, 'older file')}, because ${reason}`);
   for (const id of expired) await removeFile(`${dir}/${id}`);
   return losses;

@@ -79,8 +79,10 @@ async function save(command: NotingCommand, name: string, wanted: Backup): Promi
   if (series === undefined) return snapshot + size;
   if (!isMounted(command, volume)) warn(command, `no service mounts volume ${name}`);
   writing[Symbol.dispose]();
-  await tidySeries(command, { ...series, repository }, () =>
-    askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
+  const step = { kind: 'forget', name, repository, series, newestId: snapshot } as const;
+  const isRemembering = supports(command.context.queries.get('node', node.id), 'rememberedLosses');
+  await tidySeries(command, { ...series, repository }, (openLosses) =>
+    askRestic(command, node, isRemembering ? { ...step, openLosses } : step),
   );
   return snapshot + size;
 }

@@ -27,7 +27,7 @@ import {
   stopFor,
 } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
-import { warnOfLoss } from '../data-steps/loss-warning.ts';
+import { reviewLosses, warnOfLoss } from '../data-steps/loss-warning.ts';
 import { noteRestored } from '../data-steps/pause.ts';
 import { takeStep } from '../data-steps/steps.ts';
 import { hostnamesInTags, type KeptHostname } from '../../model/data/hostnames.ts';
@@ -174,6 +174,7 @@ async function replace(
     report({ ...event, status: 'done', text: 'Restored', details: `from ${text}` });
     const revision = await hold.release();
     await noteRestored(command, node, { name, backupMs });
+    await reviewLosses(command, [{ kind: 'volume', name }]);
     return { stopped, revision };
   };
   const cleanUp = async ({ id }: Hold): Promise<void> => {

@@ -1,3 +1,4 @@
+import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { CertificateStatus } from '../../model/ingress/certificate.ts';
 import type { Fix } from '../../model/problems/fix.ts';
 import type { ProblemKind } from '../../model/problems/kinds.ts';
@@ -27,6 +28,8 @@ export type Facts = Now & {
   readonly hostRecords?: ReadonlyMap<string, readonly string[]>;
   /** Data outside volumes that has just been looked for. That of the reports can be a minute old. */
   readonly ownData?: ReceivedReport['ownData'];
+  /** Says which other operation keeps a standby copy of this data waiting. Only the leader knows that. */
+  readonly copyObstacleOf?: (group: DataGroup) => string | undefined;
   readonly hasQuorum: boolean;
   /** The members of the store that don't answer the leader. */
   readonly silentMembers: readonly {

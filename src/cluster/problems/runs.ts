@@ -150,9 +150,11 @@ function lateFrequentBackup({ view, nowMs }: Facts, name: string, fix: Finding['
     title: 'Backup overdue',
     sinceMs: open.timeMs,
     cause: `a run of ${name} has not ended after ${humanDuration((nowMs - open.timeMs) / 1000).toLowerCase()}`,
+    detail: open.message,
     fix:
-      "it has much to upload, or waits for the application's migration, restore or other backup: " +
-      'let that end, or cancel it',
+      open.message === undefined
+        ? 'it may have much to upload: let it end'
+        : 'let what it waits for end, or cancel that',
   };
 }
 
@@ -190,12 +192,16 @@ function pausedBackup(name: string, { pausedMs }: BackupRecord): Failure | null 
 }
 
 function overdueBackup(
-  { nowMs, nextTime }: Facts,
+  { view, nowMs, nextTime }: Facts,
   { name, plan, runs, createdMs }: BackupRecord & { readonly name: string; readonly createdMs: number },
 ): Failure | null {
   const success = runs.find((one) => one.state === 'succeeded');
   const dueMs = nextTime(plan, success?.endedMs ?? createdMs) ?? Infinity;
   if (nowMs - dueMs <= backupLateMsMax) return null;
+  const ahead = recordsOf(view, backupRecords).find(({ value }) =>
+    value.runs.some((one) => one.state === 'running'),
+  );
+  const isQueued = ahead !== undefined && runs.findLast(isOpen)?.state === 'waiting';
   return {
     kind: 'backup-overdue',
     title: 'Backup overdue',
@@ -203,6 +209,7 @@ function overdueBackup(
     cause:
       `a backup of ${name} was due ` +
       `${humanDuration((nowMs - dueMs) / 1000).toLowerCase()} ago, and has not been made`,
+    detail: isQueued ? `waiting: schedule ${ahead.key} is at work` : runs.findLast(isOpen)?.message,
     fix: advice`\`flotilla backup history ${name}\` shows why, and \`${runBackup(name)}\` makes one now`,
   };
 }

@@ -127,7 +127,7 @@ function secondNodeMs(view: View): number {
   return joined.sort((a, b) => a - b)[1] ?? 0;
 }
 
-function oldCopy({ view, nowMs }: Facts, standby: Standby): Failure | null {
+function oldCopy({ view, nowMs, copyObstacleOf }: Facts, standby: Standby): Failure | null {
   const { volume, policy, record } = standby;
   if (volume.nodeId === null || !standby.isDeclared) return null;
   const copy = copyOf(view, standby);
@@ -135,7 +135,7 @@ function oldCopy({ view, nowMs }: Facts, standby: Standby): Failure | null {
   if (nowMs <= dueMs && (copy !== null || record.failure === undefined)) return null;
   const about = {
     sinceMs: Math.min(dueMs, nowMs),
-    detail: record.failure?.message,
+    detail: record.failure?.message ?? copyObstacleOf?.(standby.group),
     fix:
       record.failure?.hint ??
       (allOf(view, 'node').length < 2

@@ -1,8 +1,10 @@
+import type { ServiceObject } from '../../model/objects.ts';
 import { type Frequency, frequencyFor } from '../../model/schedules/frequency.ts';
 import { backupRecords, frequentRecords, type Run } from '../../model/schedules/schedules.ts';
+import { resultOf } from '../decide/revisions/deployment-result.ts';
 import { isOneOff, isWorking } from '../decide/run-once.ts';
 import { recordOf } from '../state/records.ts';
-import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { get, revisionsOfProject, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 
 /** How often a schedule makes backups now; null if it only has its `cron`. */
 export function frequencyOf(view: View, name: string): Frequency | null {
@@ -31,17 +33,24 @@ export function nextFrequentMs(view: View, name: string, nowMs: number): number 
   return Math.max(nowMs, Math.max(...starts) + frequency.intervalMs);
 }
 
+/** A one-off service in `compose run` has no deployment, and may be a forgotten shell. */
+const runMsMax = 10 * 60_000;
+
 /**
- * Whether a one-off service of an application is at work, also through `compose run`, or a step of `pre_start`. Other
- * runs and scheduled jobs don't count, because they could keep all backups away.
+ * Names the container in which an open deployment runs a one-off service or a step of `pre_start`, or in which `compose
+ * run` has just begun a one-off service. Other runs and jobs don't count, because they could keep all backups away.
  */
-export function isMigrationRunning(view: View, projectName: string): boolean {
+export function runningMigration(view: View, projectName: string, nowMs: number): string | undefined {
   const services = servicesOfProject(view, projectName);
-  return services.some(
-    ({ id, run }) =>
-      (run === undefined || services.some((one) => one.name === run.of && isOneOff(view, one))) &&
-      tasksOfService(view, id).some(
-        (task) => get(view, 'node', task.nodeId ?? '')?.status === 'ready' && isWorking(view, task),
-      ),
-  );
+  const isOpen = revisionsOfProject(view, projectName).some((one) => resultOf(one) === 'running');
+  const isAwaited = ({ run, createdMs }: ServiceObject): boolean =>
+    run === undefined
+      ? isOpen
+      : nowMs - createdMs < runMsMax &&
+        services.some((one) => one.name === run.of && isOneOff(view, one));
+  return services
+    .filter(isAwaited)
+    .flatMap(({ id }) => tasksOfService(view, id))
+    .find((task) => get(view, 'node', task.nodeId ?? '')?.status === 'ready' && isWorking(view, task))
+    ?.containerName;
 }

@@ -29,13 +29,14 @@ import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from './parts.ts';
 import {
   backupMsMax,
+  type BackupRun,
   interruptedText,
   messageLengthMax,
   type PerformBackup,
   withoutSecrets,
 } from './backup-run.ts';
 import { frequentBackups } from './frequent-backups.ts';
-import { allRunsOf, isMigrationRunning, nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
+import { allRunsOf, runningMigration, nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
 
 export type Backups = {
   readonly controllers: (perform: PerformBackup) => Controller[];
@@ -49,6 +50,8 @@ export type Backups = {
   readonly run: (name: string) => Promise<Run>;
   /** Stores what a run has found. A series of backups without a schedule has no record. */
   readonly noteLosses: (name: string, losses: readonly SuspectedLoss[]) => Promise<void>;
+  /** Stores what a run in progress waits for, as its message. Undefined: it goes on. */
+  readonly noteWait: (run: BackupRun, message: string | undefined) => Promise<void>;
   readonly noteUpkeep: (name: string, change: Upkeep) => Promise<void>;
   /** Errors: CLUSTER_BACKUP_NOT_FOUND, CLUSTER_BACKUP_REFUSED. */
   readonly acceptLoss: (name: string) => Promise<void>;
@@ -129,7 +132,23 @@ export function createBackups(parts: ScheduleParts): Backups {
         );
         return { changes: stored.map((of) => removeRecord(of, name)), result: undefined };
       }),
-    noteLosses: (name, losses) => noteLosses(parts, name, losses),
+    noteLosses: (name, losses) =>
+      records.edit((table) => {
+        const known = table.get(lossRecords, name);
+        if (losses.length > 0 && table.get(backupRecords, name) !== null)
+          table.put(lossRecords, name, { accepted: known?.accepted ?? [], losses });
+        else if (known !== null) table.remove(lossRecords, name);
+      }),
+    noteWait: ({ name, trigger }, message) =>
+      records.edit((table) => {
+        const noted = (runs: readonly Run[]): Run[] =>
+          runs.map((one) => (one.state === 'running' ? { ...one, message } : one));
+        const [record, frequent] = [table.get(backupRecords, name), table.get(frequentRecords, name)];
+        if (trigger !== 'interval' && record !== null)
+          table.put(backupRecords, name, { ...record, runs: noted(record.runs) });
+        else if (frequent !== null)
+          table.put(frequentRecords, name, { ...frequent, runs: noted(frequent.runs) });
+      }),
     noteUpkeep: async (name, change) => {
       if (recordOf(store.view(), backupRecords, name) !== null)
         await records.edit((table) =>
@@ -169,19 +188,6 @@ export function createBackups(parts: ScheduleParts): Backups {
         };
       }),
   };
-}
-
-async function noteLosses(
-  { store, records }: ScheduleParts,
-  name: string,
-  losses: readonly SuspectedLoss[],
-): Promise<void> {
-  if (recordOf(store.view(), backupRecords, name) === null) return;
-  if (losses.length === 0 && recordOf(store.view(), lossRecords, name) === null) return;
-  await records.edit((table) => {
-    if (losses.length === 0) table.remove(lossRecords, name);
-    else table.put(lossRecords, name, { accepted: [], ...table.get(lossRecords, name), losses });
-  });
 }
 
 function find(view: View, name: string): BackupRecord {
@@ -239,7 +245,7 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
     hasRoom: ({ name, plan, run }, running) =>
       plan.everyMs !== undefined && run.trigger === 'manual'
         ? running.every((one) => one.name !== name)
-        : running.every((one) => one.name !== name && isGivingWay(parts.store.view(), one)),
+        : running.every((one) => one.name !== name && isGivingWay(parts, one)),
     run: async (due, signal) => {
       const { name, plan, run } = due;
       if (run.state === 'running')
@@ -271,8 +277,9 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
 }
 
 /** Whether a run waits for a migration, which may never end. Other schedules go ahead meanwhile. */
-function isGivingWay(view: View, { plan: { everyMs, source } }: DueRun): boolean {
-  return everyMs !== undefined && source.kind === 'application' && isMigrationRunning(view, source.name);
+function isGivingWay({ store, clock }: ScheduleParts, { plan: { everyMs, source } }: DueRun): boolean {
+  if (everyMs === undefined || source.kind !== 'application') return false;
+  return runningMigration(store.view(), source.name, clock.nowMs()) !== undefined;
 }
 
 function openRuns(view: View): DueRun[] {

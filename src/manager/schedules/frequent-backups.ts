@@ -1,7 +1,8 @@
 import { messageOf } from '../../base/app-error.ts';
 import { nextFrequentMs } from '../../cluster/schedules/frequent-runs.ts';
 import { keptRuns } from '../../cluster/schedules/timetable.ts';
-import { changesCollection, recordsOf } from '../../cluster/state/records.ts';
+import { changesCollection, recordOf, recordsOf } from '../../cluster/state/records.ts';
+import type { View } from '../../cluster/state/view.ts';
 import {
   type BackupPlan,
   backupRecords,
@@ -33,7 +34,9 @@ export function frequentBackups(parts: ScheduleParts, perform: PerformBackup): C
     due: (view) =>
       recordsOf(view, backupRecords).flatMap(({ key, value: { plan } }) => {
         const atMs = nextFrequentMs(view, key, parts.clock.nowMs());
-        return atMs === null ? [] : { key, atMs, plan, isCancellable: true };
+        return atMs === null
+          ? []
+          : { key, atMs: hasOpenRun(view, key) ? 0 : atMs, plan, isCancellable: true };
       }),
     run: (due, signal) => runOnce({ ...parts, perform }, due, signal),
   };
@@ -45,6 +48,9 @@ async function runOnce(
   signal: AbortSignal,
 ): Promise<void> {
   const { store, clock, log, perform } = parts;
+  // A former leader has left this run open.
+  if (hasOpenRun(store.view(), name))
+    return update(parts, name, (now) => ({ ...now, runs: now.runs.map(asEnded) }));
   const timeMs = clock.nowMs();
   const run: Run = {
     id: `every-${timeMs}`,
@@ -53,7 +59,7 @@ async function runOnce(
     startedMs: timeMs,
     state: 'running',
   };
-  await update(parts, name, (now) => ({ ...now, runs: keptRuns([run, ...now.runs.map(asEnded)]) }));
+  await update(parts, name, (now) => ({ ...now, runs: keptRuns([run, ...now.runs]) }));
   const cost: number[] = [];
   const onSaved = (costMs: number): void => void cost.push(Math.round(costMs));
   const [state, text] = await perform({ name, plan, trigger: 'interval', onSaved }, signal).then(
@@ -69,7 +75,10 @@ async function runOnce(
   }));
 }
 
-/** Ends a run that a former leader has left open. */
+function hasOpenRun(view: View, name: string): boolean {
+  return recordOf(view, frequentRecords, name)?.value.runs.some(isOpen) === true;
+}
+
 function asEnded(run: Run): Run {
   return isOpen(run) ? { ...run, state: 'failed', message: interruptedText } : run;
 }

@@ -29,7 +29,7 @@ import { allOf, get, type View } from '../../cluster/state/view.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import type { LeftVolume } from '../../model/data/data-hold.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { type Claim, isFree, lockData } from '../data-lock.ts';
+import { type Claim, lockData, obstacleOf } from '../data-lock.ts';
 import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { StandbyNodes } from './parts.ts';
@@ -159,7 +159,7 @@ function controllerOf(parts: Omit<RoundParts, 'signal'>): Controller<Due & { rea
     hasRoom: ({ job }, running) =>
       job?.claim === undefined ||
       (!running.some((one) => one.job?.id === job.id) &&
-        isFree(parts, job.claim) &&
+        obstacleOf(parts, job.claim) === undefined &&
         (job.nodeId === '' || running.filter((one) => one.job).length < roundsAtOnceMax)),
     run: async ({ job }, given) => {
       if (job === undefined) return checkMs;

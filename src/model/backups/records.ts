@@ -140,10 +140,13 @@ export const suspectedLoss = object({
   volume: optional(text),
 });
 
-/** By schedule: what its last run has found, newest first. `accepted`: the backups whose loss was intended. */
+/**
+ * By schedule: the losses that its runs have found, newest first. `accepted`: the backups whose loss was intended.
+ * `isRestored`: the data has been restored since the last run, so the next one judges it anew.
+ */
 export const lossRecords = collection(
   'backup-losses',
-  object({ losses: listOf(suspectedLoss), accepted: listOf(text) }),
+  object({ losses: listOf(suspectedLoss), accepted: listOf(text), isRestored: optional(flag) }),
 );
 
 /** The newest loss that nobody has accepted. */
@@ -151,6 +154,17 @@ export function openLossOf(
   record: ValueOf<typeof lossRecords.shape> | undefined,
 ): SuspectedLoss | undefined {
   return record?.losses.find((one) => !record.accepted.includes(one.backup));
+}
+
+/** An alarm that is ignored for months must not outgrow its record. */
+const rememberedMax = 100;
+
+/** The losses that the next run keeps, because neither a restore nor `accept-loss` has ended them. */
+export function rememberedLosses(
+  record: ValueOf<typeof lossRecords.shape> | undefined,
+): SuspectedLoss[] {
+  if (record === undefined || record.isRestored === true) return [];
+  return record.losses.filter((one) => !record.accepted.includes(one.backup)).slice(-rememberedMax);
 }
 
 export type ReadBack = ValueOf<typeof readBack>;

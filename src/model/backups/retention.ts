@@ -33,10 +33,17 @@ export type Retention = {
   readonly losses: readonly SuspectedLoss[];
 };
 
-type Keeping = {
+export type Keeping = {
   readonly keep: number;
   readonly newestId: string;
+  /**
+   * With `--every`, `keep` counts days. Of the backups from before a restore or a loss, only the last one then stays
+   * for that reason: older ones are compared with that one, and are thinned out as usual.
+   */
+  readonly isFrequent?: boolean | undefined;
   readonly skipsWeekly?: boolean | undefined;
+  /** What earlier runs have found. These losses and their backups stay, even if the data has grown again. */
+  readonly openLosses?: readonly SuspectedLoss[] | undefined;
 };
 
 type Neighbours = {
@@ -63,64 +70,36 @@ const firstWeekMs = Date.UTC(1970, 0, 5);
  * Which backups a schedule removes after a run. A backup stays if it may have data that the newest one lacks.
  * In: the schedule's backups, oldest first. `newestId`: the one just made, which a wrong clock may have dated earlier.
  */
-export function decideRetention(
-  all: readonly SizedBackup[],
-  { keep, newestId, skipsWeekly = false }: Keeping,
-): Retention {
+export function decideRetention(all: readonly SizedBackup[], keeping: Keeping): Retention {
+  const { keep, newestId, skipsWeekly = false, isFrequent = false, openLosses = [] } = keeping;
   const newest = all.findLast(({ id }) => id.startsWith(newestId));
   const expired: string[] = [];
   const kept = new Map<string, string[]>();
   const losses: SuspectedLoss[] = [];
   if (newest === undefined) return { expired, kept, losses };
   const older = all.filter((one) => one !== newest).toReversed();
-  let completeCount = newest.isPartial === true ? 0 : 1;
-  const weekly = skipsWeekly ? [] : weeklyAmong(older, newest);
-  for (const [index, backup] of older.entries()) {
-    const { id, parts, isPartial = false, isInherited = false } = backup;
-    const neighbours = { before: older[index + 1], next: older[index - 1] ?? newest, newest };
-    const [loss, ...more] = parts.flatMap((one) => lossOf(one, neighbours) ?? []);
-    const isSparse = !skipsWeekly && index >= keep - 1 && isBeforeGap(backup, neighbours);
-    const isAlarming = parts.some(
-      (one) => lossOf(one, neighbours) !== null && !(isSparse && isRotating(one, neighbours)),
-    );
-    if (loss !== undefined && isAlarming && losses.length < lossesMax)
-      losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
-    if (isInherited) continue;
-    if (!isPartial) completeCount += 1;
-    // A partial backup pushes out no complete one.
-    if (isPartial ? index < keep - 1 : completeCount <= keep || newest.isPartial === true) continue;
-    const [reason = loss?.cause] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
-    if (reason !== undefined) kept.set(reason, [...(kept.get(reason) ?? []), id]);
-    else if (!weekly.includes(backup)) expired.push(id);
-  }
-  return { expired, kept, losses };
-}
-
-/**
- * The same for a frequent schedule, whose `keep` counts days. Of the backups from before a restore or a loss, only the
- * last one stays for that reason: older ones are compared with that one, and are thinned out as usual.
- */
-export function decideThinning(all: readonly SizedBackup[], keeping: Keeping): Retention {
-  const newest = all.findLast(({ id }) => id.startsWith(keeping.newestId));
-  const expired: string[] = [];
-  const kept = new Map<string, string[]>();
-  const losses: SuspectedLoss[] = [];
-  if (newest === undefined) return { expired, kept, losses };
-  const older = all.filter((one) => one !== newest).toReversed();
-  const regular = keptByAge(older, newest, keeping);
+  const regular = new Set([
+    ...(isFrequent ? keptByAge(older, newest, keep) : keptByCount(older, newest, keep)),
+    ...(skipsWeekly ? [] : weeklyAmong(older, newest)),
+  ]);
   let reference = newest;
   for (const [index, backup] of older.entries()) {
     const { id, parts, isInherited = false } = backup;
     const neighbours = { before: older[index + 1], next: older[index - 1] ?? newest, newest };
+    const isSparse =
+      isFrequent || (!skipsWeekly && index >= keep - 1 && isBeforeGap(backup, neighbours));
     const suspects = parts.filter(
       (one) =>
-        lossOf(one, { ...neighbours, newest: reference }) !== null && !isRotating(one, neighbours),
+        lossOf(one, { ...neighbours, newest: reference }) !== null &&
+        !(isSparse && isRotating(one, neighbours)),
     );
-    const [loss, ...more] = suspects.flatMap((one) => lossOf(one, neighbours) ?? []);
-    if (loss !== undefined && losses.length < lossesMax)
-      losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
+    const [found, ...more] = suspects.flatMap((one) => lossOf(one, neighbours) ?? []);
+    const known = openLosses.find((one) => id.startsWith(one.backup));
+    const loss = known ?? (more.length === 0 ? found : found && { cause: found.cause });
+    if (loss !== undefined && (known !== undefined || losses.length < lossesMax))
+      losses.push({ ...loss, backup: id });
     const [reason = loss?.cause] = parts.flatMap((one) => reasonToKeep(one, parts, reference) ?? []);
-    if (reason !== undefined) reference = backup;
+    if (isFrequent && reason !== undefined) reference = backup;
     if (isInherited || regular.has(backup)) continue;
     if (reason === undefined) expired.push(id);
     else kept.set(reason, [...(kept.get(reason) ?? []), id]);
@@ -128,13 +107,22 @@ export function decideThinning(all: readonly SizedBackup[], keeping: Keeping): R
   return { expired, kept, losses };
 }
 
-/** The recent backups, and the last one of each hour, day and week. Hours and days without a backup don't count. */
+/** The older ones among the last `keep` backups. A partial backup pushes out no complete one. */
+function keptByCount(older: readonly SizedBackup[], newest: SizedBackup, keep: number): SizedBackup[] {
+  const complete = older.filter((one) => one.isPartial !== true && one.isInherited !== true);
+  return [
+    ...older.slice(0, keep - 1),
+    ...(newest.isPartial === true ? complete : complete.slice(0, keep - 1)),
+  ];
+}
+
+/** The recent backups, and the last one of each hour and day. Hours and days without a backup don't count. */
 function keptByAge(
   older: readonly SizedBackup[],
   newest: SizedBackup,
-  { keep, skipsWeekly = false }: Keeping,
-): Set<SizedBackup> {
-  if (keep === keepAll) return new Set(older);
+  keep: number,
+): readonly SizedBackup[] {
+  if (keep === keepAll) return older;
   const lastOfEach = (some: readonly SizedBackup[], spanMs: number, count: number): SizedBackup[] =>
     [...Map.groupBy(some, ({ timeMs = 0 }) => Math.floor(timeMs / spanMs)).values()]
       // The first of them is not over yet.
@@ -142,14 +130,13 @@ function keptByAge(
       .flatMap((own) => own.slice(0, 1));
   // A partial backup pushes out no complete one.
   const complete = older.filter((one) => one.isPartial !== true);
-  return new Set([
+  return [
     ...older.filter(({ timeMs = 0 }) => (newest.timeMs ?? 0) - timeMs <= recentMs),
     ...[older, complete].flatMap((some) => [
       ...lastOfEach(some, hourMs, hoursKept),
       ...lastOfEach(some, dayMs, keep),
     ]),
-    ...(skipsWeekly ? [] : weeklyAmong(older, newest)),
-  ]);
+  ];
 }
 
 /**
@@ -160,13 +147,14 @@ function weeklyAmong(
   older: readonly SizedBackup[],
   { timeMs: nowMs = NaN }: SizedBackup,
 ): SizedBackup[] {
-  const weeksAgo = ({ timeMs = NaN }: SizedBackup): number => weekOf(nowMs) - weekOf(timeMs);
-  const recent = older.filter(
-    (one) => one.isPartial !== true && one.isInherited !== true && weeksAgo(one) <= weeksKept,
-  );
-  const lasts = [...Map.groupBy(recent, weeksAgo)].flatMap(([weeks, own]) =>
-    weeks > 0 ? own.slice(0, 1) : [],
-  );
+  const complete = older.filter((one) => one.isPartial !== true && one.isInherited !== true);
+  const weeks = Map.groupBy(complete, ({ timeMs = NaN }) => weekOf(timeMs));
+  // Weeks without a backup don't count, so a clock that is far ahead removes none of them.
+  const past = [...weeks]
+    .flatMap(([week, own]) => (week < weekOf(nowMs) ? [own] : []))
+    .slice(0, weeksKept);
+  const recent = [...(weeks.get(weekOf(nowMs)) ?? []), ...past.flat()];
+  const lasts = past.flatMap((own) => own.slice(0, 1));
   return [...lasts, ...recent.slice(-1).filter(({ timeMs = NaN }) => nowMs - timeMs >= hourMs)];
 }
 

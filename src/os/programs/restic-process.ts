@@ -35,6 +35,7 @@ const retryWaitMsMax = 30_000;
 /** Restic 0.18 also repeats a request after these answers of S3, which are final. */
 const wrongKey = /access ?key|the key '[^']*' is not valid|signature.*(?:not ?match|validation failed)/i;
 const missingBucket = /specified bucket does not exist/i;
+export const unreadableSnapshot: RegExp = /(?:could not|failed to) load snapshot/;
 /** A process that waits for a dead network mount can't be killed. */
 const endMsMax = 5_000;
 
@@ -73,6 +74,8 @@ export async function restic(
       stopSignal: 'SIGINT',
       onStart: (pid) => (mayBeIdle ? undefined : watch.start(pid)),
       onMessage: (line) => {
+        if (unreadableSnapshot.test(line))
+          repository.warn(withoutSecrets(repository, `restic: ${line}`));
         const wait = parseDuration(/returned error, retrying after (\S+):/.exec(line)?.[1] ?? '');
         if (!wait.ok || signal.aborted) return;
         const reason = line.replace(/, retrying after \S+:/, ':');

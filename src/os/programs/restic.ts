@@ -2,7 +2,13 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import { listOf, number, object, optional, parseJsonText, type Shape, text } from '../../base/shape.ts';
 import { keptEntriesGlob } from '../paths/staging-names.ts';
 import type { Pipe } from './program-pipe.ts';
-import { isDamage, type Repository, restic, resticFailure } from './restic-process.ts';
+import {
+  isDamage,
+  type Repository,
+  restic,
+  resticFailure,
+  unreadableSnapshot,
+} from './restic-process.ts';
 
 /** Restic's commands, for 0.14 and later. Errors of all functions: ENGINE_VOLUME_BACKUP. */
 
@@ -157,9 +163,15 @@ const snapshotsShape = listOf(
   }),
 );
 
-/** Those with a tag, oldest first. */
-export async function listSnapshots(repository: Repository, tag: string): Promise<Snapshot[]> {
-  return (await read(repository, snapshotsShape, ['snapshots', `--tag=${tag}`]))
+/** Those with a tag, oldest first. Restic leaves out a snapshot that it can't read, and still succeeds. */
+export async function listSnapshots(
+  repository: Repository,
+  tag: string,
+  onUnreadable: Repository['warn'] = repository.warn,
+): Promise<Snapshot[]> {
+  const warn = (message: string): void =>
+    (unreadableSnapshot.test(message) ? onUnreadable : repository.warn)(message);
+  return (await read({ ...repository, warn }, snapshotsShape, ['snapshots', `--tag=${tag}`]))
     .map(({ id, time, tags = [], summary }) => ({
       id,
       time,
