@@ -6,8 +6,8 @@ import { likelyBackup, ownOrAll } from './restore-pause.ts';
 
 /** The time of `--at`; null without that flag. Errors: CLI_USAGE. */
 export function restoreTimeOf(options: Readonly<Record<string, unknown>>, nowMs: number): number | null {
-  if (options['at'] === undefined) return null;
-  const at = String(options['at']);
+  const { at } = options;
+  if (typeof at !== 'string') return null;
   const atMs = timeFlag('--at', withLocalDay(at, nowMs), nowMs) ?? 0;
   if (options['snapshot'] !== undefined)
     throw usage('--at and --snapshot both choose the backup; give one of them');
