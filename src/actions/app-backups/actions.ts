@@ -16,6 +16,7 @@ import { withStorage } from '../data-steps/named-storage.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { removalRecords } from '../../model/removed-applications.ts';
 import type { Context } from '../context.ts';
+import type { Command } from '../data-steps/command.ts';
 
 /** Backups of whole applications, and of the store in a repository. Their code is loaded by the first one. */
 export const appBackupActions: readonly Action[] = [
@@ -37,13 +38,13 @@ export const appBackupActions: readonly Action[] = [
       ),
     ),
   ),
-  managerAction(listProjectBackups, async (context, { project, body }, { signal, user }) => {
+  managerAction(listProjectBackups, async (context, { project, body }, { signal, user, warn }) => {
     checkProjectName(project);
     const { archiveOf, listBackups } = await import('./repository.ts');
     const given = withStorage(context.queries, body, user).repository;
-    return listBackups(
-      archiveOf({ context, signal, report: () => undefined }, { project, given, user }),
-    );
+    const report: Command['report'] = (event) =>
+      event.kind === 'warning' ? warn(`${event.code}: ${event.message}`) : undefined;
+    return listBackups(archiveOf({ context, signal, report }, { project, given, user }));
   }),
   managerAction(backUpStoreToRepository, async (context, { body }, caller) =>
     (await import('./store.ts')).backUpStore(
