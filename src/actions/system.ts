@@ -1,11 +1,14 @@
 import { diskUsage, info, version } from '../api/system.ts';
 import { ping } from '../api/ping.ts';
 import { programVersion } from '../base/version.ts';
+import { neededImages } from '../cluster/decide/revisions.ts';
+import { anonymousLabel } from '../engine/volume/local-volumes.ts';
 import { type ProxySettings, readProxy } from '../os/outbound/proxy-rules.ts';
 import { readSystemNames } from '../os/node-facts.ts';
 import { type Action, action } from './action.ts';
 import type { Context } from './context.ts';
 import { ownDirUsage } from './own-dirs/on-node.ts';
+import { isNeeded } from './volumes.ts';
 
 export const systemActions: readonly Action[] = [
   action(ping, async (context, { cleanedUp }, { signal }) => {
@@ -21,7 +24,13 @@ export const systemActions: readonly Action[] = [
   })),
   action(info, nodeInfo),
   action(diskUsage, async (context) => ({
-    ...(await context.engine.diskUsage()),
+    ...(await context.engine.diskUsage({
+      imageIds: neededImages(context.queries.view()),
+      isContainer: (id) =>
+        context.queries.get('service', context.queries.taskOfContainer(id)?.serviceId ?? '')?.run ===
+        undefined,
+      isVolume: (one) => !(anonymousLabel in one.labels) || isNeeded(context, one),
+    })),
     ownDirs: await ownDirUsage(context),
   })),
 ];

@@ -173,7 +173,7 @@ function isInUse({ engine, queries }: Context, name: string): boolean {
 }
 
 /** Neither `prune` nor a script that removes all dangling volumes gets such a volume. */
-function isNeeded(context: Context, volume: VolumeInfo): boolean {
+export function isNeeded(context: Context, volume: VolumeInfo): boolean {
   // A node saves the data of a removed container before the store has a record of it.
   if (ownDataLabels.path in volume.labels && copyLabels.of in volume.labels) return true;
   return (

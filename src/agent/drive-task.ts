@@ -4,6 +4,7 @@ import { decideRestart, freshHistory, restartPolicyOf } from '../cluster/restart
 import { isExempt } from './exemptions.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
+import { keptChangesName } from '../model/data/own-data.ts';
 import { containerKeepsData } from '../model/generated-keys.ts';
 import { leaseOf } from '../model/standby/lease.ts';
 import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '../model/task-object.ts';
@@ -459,7 +460,11 @@ export class TaskDriver {
       one.kind === 'volume' && keptAs(one.volumeName) ? one.volumeName : [],
     );
     if (!task.removeVolumes && containerKeepsData(this.#container()?.labels ?? {}))
-      await engine.saveOwnData(this.#id(), null);
+      await engine.saveOwnData(this.#id(), null).catch((error: unknown) => {
+        // The successor must not wait for a copy. `status` names the directory.
+        log.warn('agent.data-not-saved', { container: task.containerName, error: String(error) });
+        engine.keepChanges(this.#id(), keptChangesName(task));
+      });
     await engine.containers.remove(this.#id(), {
       force: true,
       volumes: task.removeVolumes && kept.length === 0,

@@ -5,7 +5,7 @@ import type { DiskUser, UnusedData } from '../model/problems/node-report.ts';
 import { statFileSync } from '../os/sync-files.ts';
 import { measureTrees, treeSizes } from '../os/tree-size.ts';
 import type { BuildStore } from './build/build-store.ts';
-import type { Engine } from './engine.ts';
+import type { Engine, KeptByPrune } from './engine.ts';
 import type { Images } from './image/open-images.ts';
 import type { Snapshots } from './snapshot/overlay.ts';
 
@@ -16,7 +16,7 @@ type Parts = Pick<Engine, 'containers' | 'volumes'> & {
 };
 
 /** The disk usage of the engine, and how much of it is unused. */
-export async function diskUsage(parts: Parts): Promise<DiskUsage> {
+export async function diskUsage(parts: Parts, kept: KeptByPrune): Promise<DiskUsage> {
   const { images, containers, snapshots, store } = parts;
   const all = containers.list();
   const sizes = await treeSizes(all.map(({ id }) => snapshots.upperDir(id)));
@@ -24,18 +24,26 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
     id: one.id,
     sizeBytes: sizes.get(snapshots.upperDir(one.id)) ?? 0,
     isUsed: isUp(one),
+    isKept: kept.isContainer(one.id),
   }));
   const volumes = await volumeUsage(parts);
+  const keptVolumes = new Set((await parts.volumes.list()).filter(kept.isVolume).map((one) => one.name));
   const cache = await cacheUsage(store, await images.layerIds());
   const { cachedCopies } = await import('./volume/cached-copies.ts');
   return {
-    images: await images.usage(),
+    images: await images.usage(kept.imageIds),
     containers: {
       ...shareOf(written),
       items: written.map(({ id, sizeBytes }) => ({ id, sizeBytes })),
     },
     volumes: {
-      ...shareOf(volumes.map((one) => ({ ...one, isUsed: one.containerCount > 0 }))),
+      ...shareOf(
+        volumes.map((one) => ({
+          ...one,
+          isUsed: one.containerCount > 0,
+          isKept: keptVolumes.has(one.name),
+        })),
+      ),
       items: volumes,
     },
     // The sizes of layers that also belong to images are counted there.
@@ -50,7 +58,11 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
 }
 
 /** A volume with options is left out, because its files are on another file system. */
-export async function diskUsers(parts: Parts, signal: AbortSignal): Promise<(DiskUser | UnusedData)[]> {
+export async function diskUsers(
+  parts: Parts,
+  keptImages: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<(DiskUser | UnusedData)[]> {
   const { containers, volumes, snapshots } = parts;
   const places = [
     ...containers.list().flatMap(({ id: containerId, name }) => [
@@ -69,10 +81,14 @@ export async function diskUsers(parts: Parts, signal: AbortSignal): Promise<(Dis
     const { sizeBytes = 0, fileCount = 0 } = sizes.get(dir) ?? {};
     return { ...user, sizeBytes, fileCount };
   });
-  return [...users, ...(await unusedData(parts, signal))];
+  return [...users, ...(await unusedData(parts, keptImages, signal))];
 }
 
-async function unusedData({ images, store }: Parts, signal: AbortSignal): Promise<UnusedData[]> {
+async function unusedData(
+  { images, store }: Parts,
+  keptImages: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<UnusedData[]> {
   const ofImages = await images.layerIds();
   const layerDirs = store.records().flatMap(({ layer }) => {
     if (layer === null) return [];
@@ -87,17 +103,19 @@ async function unusedData({ images, store }: Parts, signal: AbortSignal): Promis
       sizeBytes: cache.reduce((sum, one) => sum + one.sizeBytes, 0),
       fileCount: cache.reduce((sum, one) => sum + one.fileCount, 0),
     },
-    { kind: 'images', sizeBytes: (await images.usage()).reclaimableBytes, fileCount: 0 },
+    { kind: 'images', sizeBytes: (await images.usage(keptImages)).reclaimableBytes, fileCount: 0 },
   ];
 }
 
-function shareOf(items: readonly { readonly sizeBytes: number; readonly isUsed: boolean }[]): DiskShare {
+function shareOf(
+  items: readonly { readonly sizeBytes: number; readonly isUsed: boolean; readonly isKept?: boolean }[],
+): DiskShare {
   const sum = (some: typeof items): number => some.reduce((total, one) => total + one.sizeBytes, 0);
   return {
     totalCount: items.length,
     activeCount: items.filter((one) => one.isUsed).length,
     sizeBytes: sum(items),
-    reclaimableBytes: sum(items.filter((one) => !one.isUsed)),
+    reclaimableBytes: sum(items.filter((one) => !one.isUsed && one.isKept !== true)),
   };
 }
 

@@ -49,9 +49,12 @@ export type Engine = {
   readonly info: () => EngineInfo;
   /** Whether this machine runs programs for an architecture. In: its name in images. */
   readonly canRun: (architecture: string) => Promise<boolean>;
-  readonly diskUsage: () => Promise<DiskUsage>;
+  readonly diskUsage: (kept: KeptByPrune) => Promise<DiskUsage>;
   /** What grows on the disk by itself. When `signal` is aborted, it returns what it has counted. */
-  readonly diskUsers: (signal: AbortSignal) => Promise<readonly (DiskUser | UnusedData)[]>;
+  readonly diskUsers: (
+    keptImages: ReadonlySet<string>,
+    signal: AbortSignal,
+  ) => Promise<readonly (DiskUser | UnusedData)[]>;
   /** What containers have written into their own file systems, by ID. */
   readonly writtenBytes: (containerIds: readonly string[]) => Promise<ReadonlyMap<string, number>>;
   /** Where the files of a container are on this machine. */
@@ -62,10 +65,21 @@ export type Engine = {
   readonly ownData: (containerId: string, named?: readonly string[]) => Promise<OwnData[]>;
   /** Copies one such place of a stopped container into a volume. null: all of them, into kept volumes. */
   readonly saveOwnData: (containerId: string, wanted: OwnDataWanted | null) => Promise<void>;
+  /** Moves all that a stopped container has written to a directory of this name, which outlasts its removal. */
+  readonly keepChanges: (containerId: string, name: string) => void;
+  /** The paths of these directories, until somebody deletes them. */
+  readonly keptChanges: () => Promise<string[]>;
   /** Gives `work` the directory of a read-only mount of an image. Errors: ENGINE_IMAGE_MISSING. */
   readonly withImageFiles: <T>(imageId: string, work: (root: string) => Promise<T>) => Promise<T>;
   /** Stops watching; containers keep running. */
   readonly close: () => Promise<void>;
+};
+
+/** What `system prune` leaves alone although no container uses it, and so is not reclaimable. */
+export type KeptByPrune = {
+  readonly imageIds: ReadonlySet<string>;
+  readonly isContainer: (id: string) => boolean;
+  readonly isVolume: (volume: VolumeInfo) => boolean;
 };
 
 /** A path, and the volume that it becomes. Without `labels`, or if that volume exists, the files are kept beside it. */
@@ -219,7 +233,7 @@ export type ImageStore = RegistryQueries & {
   /** The newest step first. */
   readonly history: (reference: string) => Promise<readonly HistoryEntry[]>;
   readonly inspect: (reference: string) => Promise<InspectedImage>;
-  readonly usage: () => Promise<DiskUsage['images']>;
+  readonly usage: (keptIds?: ReadonlySet<string>) => Promise<DiskUsage['images']>;
   /** The diff IDs of all images' layers. */
   readonly layerIds: () => Promise<ReadonlySet<string>>;
   /** Checks credentials. Errors: ENGINE_LOGIN_REFUSED, ENGINE_REGISTRY_*. */

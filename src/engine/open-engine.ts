@@ -156,8 +156,8 @@ export async function openEngine(
   const diskParts = { images, containers: opened.containers, volumes: opened.volumes, snapshots, store };
   const engine: Engine & { readonly builder: Builder } = {
     images,
-    diskUsage: async () => await diskUsage(diskParts),
-    diskUsers: (signal) => diskUsers(diskParts, signal),
+    diskUsage: async (kept) => await diskUsage(diskParts, kept),
+    diskUsers: (keptImages, signal) => diskUsers(diskParts, keptImages, signal),
     writtenBytes: async (ids) => {
       const sizes = await treeSizes(ids.map((id) => snapshots.upperDir(id)));
       return new Map(ids.map((id) => [id, sizes.get(snapshots.upperDir(id)) ?? 0]));
@@ -165,7 +165,10 @@ export async function openEngine(
     paths: (id) => ({ ...opened.containers.paths(id), rootfs: snapshots.mountDirs(id) }),
     fileChanges: (id) => snapshots.changes(id),
     ownData: async (id, named = []) => (await import('./own-data.ts')).findOwnData(engine, id, named),
-    saveOwnData: async (id, wanted) => (await import('./own-data.ts')).saveOwnData(engine, id, wanted),
+    saveOwnData: async (id, wanted) =>
+      (await import('./save-own-data.ts')).saveOwnData(engine, id, wanted),
+    keepChanges: snapshots.keepChanges,
+    keptChanges: snapshots.keptChanges,
     withImageFiles: async (imageId, work) => {
       // After a crash, it is removed like that of an unknown container.
       const id = randomHexId(random);

@@ -1,19 +1,17 @@
-import { join } from 'node:path';
 import { isWithin } from '../base/absolute-path.ts';
-import { AppError } from '../base/app-error.ts';
 import { sha256Hex } from '../base/sha256.ts';
-import { type ContainerInfo, isUp } from '../model/container.ts';
-import { copyLabels, keptName } from '../model/data/data-hold.ts';
+import type { ContainerInfo } from '../model/container.ts';
+import { keptName } from '../model/data/data-hold.ts';
 import { headBytes, withoutLog } from '../model/data/database-files.ts';
 import { type DataPlace, ownDataPlaces, parentOf } from '../model/data/find-own-data.ts';
-import { type OwnData, ownDataLabels } from '../model/data/own-data.ts';
+import type { OwnData } from '../model/data/own-data.ts';
 import { containerKeepsData, isDatabaseName, volumeKeyOf } from '../model/generated-keys.ts';
-import { closeRootfs, openRootfs } from '../os/rootfs.ts';
 import { openLiveTree } from './build/live-tree.ts';
 import { toLatin1, type Tree } from './build/tree.ts';
-import type { Engine, OwnDataWanted } from './engine.ts';
+import type { Engine } from './engine.ts';
 import { type VolumeDir, volumeDirAt } from './volume/volume-dir.ts';
-import { copyUp } from './volume/copy-up.ts';
+
+export type OwnPlace = DataPlace & { readonly inVolume?: VolumeDir };
 
 /** A report looks no further. Saving looks at all files. */
 const changesMax = 50_000;
@@ -33,80 +31,7 @@ export async function findOwnData(
   return places.slice(0, placesMax).map((one) => described(container, one));
 }
 
-/** Copies such data of a stopped container into volumes. What has been saved since its last run is skipped. */
-export async function saveOwnData(
-  engine: Engine,
-  id: string,
-  wanted: OwnDataWanted | null,
-): Promise<void> {
-  const container = engine.containers.get(id);
-  if (container?.startedMs == null) return;
-  const run = `${id} ${container.startedMs}`;
-  const saved = (await engine.volumes.list()).flatMap(({ labels }) =>
-    labels[ownDataLabels.run] === run ? (labels[ownDataLabels.path] ?? []) : [],
-  );
-  const named = wanted === null ? saved : [wanted.path];
-  for (const place of await placesOf(engine, id, { named, limit: Infinity })) {
-    const { path, form, files, isUnknown, inVolume } = place;
-    if (wanted === null ? saved.includes(path) : wanted.path !== path) continue;
-    const { keptAs, projectName, serviceName } = described(container, place);
-    const key = wanted?.key ?? volumeKeyOf(serviceName, path);
-    const ofKept = {
-      [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
-      [copyLabels.owner]: `${projectName}/${key}`,
-      ...(isUnknown === true && { [copyLabels.unknown]: 'true' }),
-    };
-    const present = wanted && (await engine.volumes.get(wanted.name));
-    const filledBy = present?.labels[ownDataLabels.run];
-    // A failed deployment has filled it from this very container, or from its volume, which has been in use since.
-    const isOutdated =
-      present !== null &&
-      filledBy !== undefined &&
-      (filledBy.startsWith(id) || (inVolume !== undefined && wanted?.labels !== undefined)) &&
-      engine.volumes.usersOf(present.name).length === 0;
-    const labels = isOutdated ? present.labels : present === null ? wanted?.labels : undefined;
-    const incoming = { name: labels === undefined || wanted === null ? keptAs : wanted.name, id };
-    const target = form === 'file' ? parentOf(path) : path;
-    const only = form === 'directory' ? undefined : files.map((one) => `./${one.slice(target.length)}`);
-    const transfers = await engine.volumes.transfers();
-    try {
-      const fill = (dir: string): Promise<void> =>
-        engine.containers.withRoot(id, async (mounted) => {
-          // A running container could redirect the copy with links, and would write on after it.
-          if (isUp(engine.containers.get(id) ?? container))
-            throw new AppError({
-              code: 'ENGINE_CONTAINER_RUNNING',
-              message: `${container.name} is running, so ${path} can't be copied`,
-              hint: 'try again',
-            });
-          const root = openRootfs(inVolume?.mountpoint ?? mounted);
-          await copyUp(
-            { root, target: inVolume?.dir ?? target },
-            { dir, to: join(dir, '_data'), only, isShared: inVolume !== undefined },
-          ).finally(() => closeRootfs(root));
-        });
-      await transfers.receiveBy(incoming, fill, new AbortController().signal);
-      if (isOutdated)
-        await engine.volumes.rename(present, {
-          name: keptName(present.name, {
-            verb: 'replaced',
-            nowMs: present.createdMs,
-            id: sha256Hex(`${present.createdMs}`),
-          }),
-          labels: { ...ofKept, [ownDataLabels.run]: '' },
-        });
-      await transfers.makeVolume(incoming, {
-        ...(labels ?? ofKept),
-        [ownDataLabels.path]: path,
-        [ownDataLabels.run]: run,
-      });
-    } finally {
-      await transfers.discard(incoming);
-    }
-  }
-}
-
-function described(
+export function described(
   { id, name, labels, startedMs }: ContainerInfo,
   { path, form, files, isUnknown }: DataPlace,
 ): OwnData {
@@ -133,11 +58,11 @@ function described(
   };
 }
 
-async function placesOf(
+export async function placesOf(
   engine: Engine,
   id: string,
   { named, limit }: { readonly named: readonly string[]; readonly limit: number },
-): Promise<(DataPlace & { readonly inVolume?: VolumeDir })[]> {
+): Promise<OwnPlace[]> {
   const targets = [...engine.containers.mounts(id), ...(engine.containers.spec(id)?.files ?? [])].map(
     (one) => one.target,
   );

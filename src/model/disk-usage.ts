@@ -4,7 +4,7 @@ export type DiskShare = {
   /** The number of those in use. */
   readonly activeCount: number;
   readonly sizeBytes: number;
-  /** The space that removing unused ones would free. */
+  /** The space that `system prune --all --volumes` would free now. */
   readonly reclaimableBytes: number;
 };
 

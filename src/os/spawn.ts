@@ -97,6 +97,26 @@ export function startChild(argv: readonly string[], options: ChildOptions): Chil
   };
 }
 
+/** Starts a program in a process group of its own. Aborting the signal kills the whole group. */
+export function startGroup(
+  argv: readonly string[],
+  { stdio, signal }: { readonly stdio: readonly ChildStdio[]; readonly signal: AbortSignal | undefined },
+): Child {
+  const child = startChild(argv, { stdio, detached: true });
+  const kill = (): void => killGroup(child.pid);
+  signal?.addEventListener('abort', kill);
+  if (signal?.aborted === true) kill();
+  return { ...child, ended: child.ended.finally(() => signal?.removeEventListener('abort', kill)) };
+}
+
+function killGroup(pid: number): void {
+  try {
+    if (pid > 1) process.kill(-pid, 'SIGKILL');
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error;
+  }
+}
+
 function endOf(child: ChildProcess, signal: AbortSignal | undefined): Promise<ChildEnd> {
   const ended = new Promise<ChildEnd>((resolve, reject) => {
     child.once('error', (error) => reject(signal?.aborted === true ? signal.reason : error));

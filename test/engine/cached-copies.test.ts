@@ -96,7 +96,7 @@ test('a reflinked copy counts toward the limit, but promises no free space', asy
     totalCount: 2,
     activeCount: 0,
     sizeBytes: 300,
-    reclaimableBytes: 100,
+    reclaimableBytes: 0,
   });
   freeBytes = 700;
   await copies.giveWay();

@@ -449,6 +449,8 @@ export function fakeEngine(options: {
     }),
     ownData: async () => [],
     saveOwnData: async () => undefined,
+    keepChanges: () => undefined,
+    keptChanges: async () => [],
     fileChanges: async function* () {},
     canRun: async (architecture) => architecture === 'amd64',
     diskUsers: async () => [],

@@ -24,6 +24,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   'src/actions/{containers,events,logs}': ['e2e/product/{container-commands,run,logs,streams,attached}'],
   'src/actions/{data-steps,own-data,own-dirs,volume-data}': [
     'e2e/product/{dropped-data,changed-mounts,renamed-services,generated,networks-volumes,former-password}',
+    'e2e/product/small-disk',
     'e2e/cluster/{data*,volume-move,path-moves,shared-storage,home,members}',
   ],
   'src/actions/databases': ['e2e/product/database-upgrade*', 'e2e/releases/*-data'],

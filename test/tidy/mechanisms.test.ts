@@ -65,3 +65,16 @@ test.for([
 ] as const)('actions/%s imports no other command on data', ([folder, pattern]) => {
   expect(filesWith(pattern).filter((path) => path.startsWith(`actions/${folder}/`))).toEqual([]);
 });
+
+test("only a user's command, or an operation with a stored record, stores a stop; all others take a hold", () => {
+  expect(filesWith(/\bcontrol\.stop\(/)).toEqual([
+    'actions/app-backups/end-restore.ts',
+    'actions/app-backups/restore.ts',
+    'actions/containers/container-commands.ts',
+    'actions/containers/start-standalone.ts',
+    'actions/databases/through-dump.ts',
+    'actions/docker-import/undo.ts',
+    'actions/projects/projects.ts',
+    'actions/recovery/recover.ts',
+  ]);
+});

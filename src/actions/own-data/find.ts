@@ -1,6 +1,6 @@
 import { findOwnData } from '../../api/own-data.ts';
 import { listVolumes } from '../../api/volumes.ts';
-import { copyLabels, isOldCopy } from '../../model/data/data-hold.ts';
+import { copyLabels, isOldCopy, isUnknownCopy } from '../../model/data/data-hold.ts';
 import { type OwnData, ownDataLabels } from '../../model/data/own-data.ts';
 import { supports } from '../../model/node-version.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -45,15 +45,21 @@ export async function writtenOutsideBy(
   return [...answersOf(results).values()].flat();
 }
 
-/** Gives records to the volumes in which nodes have saved such data by themselves, so that commands find them. */
-export async function recordSavedData(context: ManagerContext): Promise<void> {
+/**
+ * Gives records to the volumes in which nodes have saved such data by themselves, so that commands find them. Deletes
+ * the records of the copies that have given way to newer ones, and returns their names.
+ */
+export async function recordSavedData(context: ManagerContext): Promise<string[]> {
   const { queries, resources } = context;
-  const lists = await askNodes(context, {
-    nodes: queries.all('node'),
-    msMax: answerMsMax,
-    ask: (node, late) => node.call(listVolumes, {}, late),
-  });
-  for (const [nodeId, volumes] of answersOf(lists))
+  const copies = queries.all('volume').filter((one) => one.desired === 'present' && isUnknownCopy(one));
+  const lists = answersOf(
+    await askNodes(context, {
+      nodes: queries.all('node'),
+      msMax: answerMsMax,
+      ask: (node, late) => node.call(listVolumes, {}, late),
+    }),
+  );
+  for (const [nodeId, volumes] of lists)
     for (const { name, labels } of volumes)
       if (
         ownDataLabels.run in labels &&
@@ -66,4 +72,9 @@ export async function recordSavedData(context: ManagerContext): Promise<void> {
           nodeId,
           ownerName: labels[copyLabels.owner]?.split('/')[0] ?? null,
         });
+  const gone = copies.filter(
+    ({ name, nodeId }) => lists.get(nodeId ?? '')?.every((one) => one.name !== name) === true,
+  );
+  for (const { name, nodeId } of gone) await resources.removeVolume({ name, nodeId: nodeId ?? '' });
+  return gone.map((one) => one.name);
 }

@@ -28,9 +28,11 @@ import { nodeGap } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import type { Admitted } from '../projects/deployment/apply.ts';
+import type { Admitted, Applied } from '../projects/deployment/apply.ts';
+import { deploymentRemarks, followDeployment } from '../projects/deployment/remarks.ts';
 import { startedServices } from '../projects/preflight.ts';
 import { lastingTasks, ownDataOf, recordSavedData, writtenOutsideBy } from './find.ts';
+import { StoppedWriters } from './stopped-writers.ts';
 
 type Events = AsyncGenerator<ChangeEvent, void, undefined>;
 
@@ -49,40 +51,31 @@ const removalMsMax = 60_000;
  * Runs a deployment whose services keep their data. A new volume first gets the files that the container has at its
  * place. Afterwards, it names the data that was set aside, and the data that still has no volume.
  */
-export async function* keepingData(admitted: Admitted, deploy: (one: Admitted) => Events): Events {
-  const { context, caller, deployment } = admitted;
-  const { control } = context;
-  const projectName = deployment.project.name;
+export async function* keepingData(
+  admitted: Admitted,
+  apply: (one: Admitted) => Promise<Applied>,
+): Events {
+  const { context, caller } = admitted;
   const takings = await takingsOf(admitted);
   const others = (await writtenOutsideBy(context, keepingTasks(admitted))).filter(
     (one) => one.isKept && !takings.some(({ data }) => data.keptAs === one.keptAs),
   );
   const before = [...others, ...takings.map((one) => one.data)];
   for (const one of others) refuseMoreCopies(admitted, one, before);
-  const running = takings.filter(
-    ({ task }) => task.desired === 'running' && task.status.state !== 'exited',
-  );
-  const scope = { projectName, services: [...new Set(running.map((one) => one.task.serviceName))] };
+  const writers = takings.map((one) => one.task);
+  await using stopped = new StoppedWriters(context);
   try {
-    if (running.length > 0) {
-      const { revision: fromRevision } = await control.stop({ ...scope, stopGraceMs: null });
-      yield* control.progress({ ...scope, fromRevision, goal: 'stopped', signal: caller.signal });
-    }
+    yield* stopped.stop(writers, caller.signal);
     for (const one of takings) yield* take(admitted, one);
-    for await (const event of deploy(
-      takings.length === 0 ? admitted : { ...admitted, checked: undefined },
-    )) {
+    const applied = await apply(takings.length === 0 ? admitted : { ...admitted, checked: undefined });
+    stopped.releaseWhenReplaced();
+    for await (const event of followDeployment(applied, deploymentRemarks)) {
       if (event.kind === 'done') yield* remarks(admitted, before);
       yield event;
     }
   } catch (error) {
     if (!caller.signal.aborted) yield* remarks(admitted, before);
     throw error;
-  } finally {
-    // The deployment has failed or was given up, and has left the former version stopped.
-    const isLeft = ({ task }: Taking): boolean =>
-      context.queries.get('task', task.id)?.desired === 'stopped';
-    if (running.some(isLeft)) await control.start({ ...scope, isAlone: true });
   }
 }
 
@@ -197,13 +190,11 @@ async function* take(
     nodeId: node.id,
     owner: { projectName: project.name, key },
   });
-  yield {
-    kind: 'progress',
-    id: `Volume ${name}`,
-    status: 'done',
-    text: 'Filled',
-    details: `from ${data.path} of ${task.containerName}`,
-  };
+  yield volumeEvent(name, 'Filled', `from ${data.path} of ${task.containerName}`);
+}
+
+function volumeEvent(name: string, text: string, details: string): ChangeEvent {
+  return { kind: 'progress', id: `Volume ${name}`, status: 'done', text, details };
 }
 
 async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events {
@@ -221,24 +212,25 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     const areSaved = (): boolean =>
       before.every((one) => queries.taskOfContainer(one.containerId)?.desired !== 'removed');
     await waitUntil(areSaved, store.onCommit.bind(store), { clock, msMax: removalMsMax });
-    if (!areSaved())
-      yield warning(
-        'a former container stays until its data is saved, which needs free space on its disk; ' +
-          'see flotilla volume kept',
-      );
-    await recordSavedData(context);
+    for (const name of await recordSavedData(context))
+      yield volumeEvent(name, 'Removed', 'before its week was over, because its disk has little room');
   }
-  const names = new Set(queries.all('volume').map((one) => one.name));
-  const saved = before.filter(({ keptAs }) => names.has(keptAs));
+  const labelsOf = new Map(queries.all('volume').map((one) => [one.name, one.labels]));
+  const saved = before.filter(({ keptAs }) => labelsOf.has(keptAs));
   const kept = saved.filter((one) => one.isUnknown !== true);
-  for (const { keptAs, example, containerName } of saved.filter((one) => one.isUnknown === true))
-    yield {
-      kind: 'progress',
-      id: `Volume ${keptAs}`,
-      status: 'done',
-      text: 'Kept',
-      details: `for a week, with files that ${containerName} had written, such as ${example}`,
-    };
+  for (const { keptAs, example, containerName } of saved.filter((one) => one.isUnknown === true)) {
+    const dropped = labelsOf.get(keptAs)?.[ownDataLabels.dropped];
+    yield dropped === undefined
+      ? volumeEvent(
+          keptAs,
+          'Kept',
+          `for a week, with files that ${containerName} had written, such as ${example}`,
+        )
+      : warning(
+          `the disk had no room for the largest files that ${containerName} had written outside its volumes, ` +
+            `so they are deleted: ${dropped}. Any others are kept for a week, in volume ${keptAs}`,
+        );
+  }
   const isMounted = ({ serviceName, path }: OwnData): boolean =>
     project.services[serviceName]?.volumes?.some(({ target = '' }) => writtenPathOf(target) === path) ===
     true;

@@ -42,8 +42,7 @@ export async function ownDirUsage({ daemon, queries, manager }: Context): Promis
       manager !== null && queries.record(leftDirRecords, name) !== null && !hasReturned(queries, name);
     usage.totalCount += 1;
     usage.sizeBytes += sizeBytes;
-    if (isLeft) usage.reclaimableBytes += sizeBytes;
-    else usage.activeCount += 1;
+    if (!isLeft) usage.activeCount += 1;
   }
   return usage;
 }

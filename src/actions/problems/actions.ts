@@ -34,6 +34,7 @@ export const problemActions: readonly Action[] = [
       ...(await largestUsers(context, usage)),
       conflicts: await (await import('../machine-survey/on-node.ts')).presentHarm(context),
       ownData: await (await import('../own-data/report.ts')).reportedOwnData(context),
+      keptChanges: await context.engine.keptChanges(),
       timeMs: clock.nowMs(),
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],

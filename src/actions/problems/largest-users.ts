@@ -1,10 +1,11 @@
 import { timeout } from '../../base/clock.ts';
 import { derived } from '../../base/derived.ts';
+import { neededImages } from '../../cluster/decide/revisions.ts';
 import type { DiskUser, NodeReport, NodeUsage, UnusedData } from '../../model/problems/node-report.ts';
 import { diskShortageOf, memoryShortageOf } from '../../model/problems/shortages.ts';
-import type { NodeParts } from '../context.ts';
+import type { Context } from '../context.ts';
 
-type Parts = Pick<NodeParts, 'engine' | 'clock' | 'log'>;
+type Parts = Pick<Context, 'engine' | 'clock' | 'log' | 'queries'>;
 type Measurement = { users: readonly (DiskUser | UnusedData)[]; nextMs: number };
 
 /** A measurement reads the entry of every file, so it is cut short, and takes a twentieth of the time at most. */
@@ -59,14 +60,16 @@ async function diskUserOf(parts: Parts, usage: NodeUsage): Promise<DiskUser | Un
   return largest !== undefined && largest[key] >= usedShareMin * used ? largest : undefined;
 }
 
-async function measure({ engine, clock, log }: Parts, measurement: Measurement): Promise<void> {
+async function measure({ engine, clock, log, queries }: Parts, measurement: Measurement): Promise<void> {
   const beganMs = clock.monotonicMs();
   measurement.nextMs = Infinity;
   using late = timeout(clock, measureMsMax);
-  measurement.users = await engine.diskUsers(late).catch((error: unknown) => {
-    log.warn('daemon.disk-not-measured', { error: String(error) });
-    return [];
-  });
+  measurement.users = await engine
+    .diskUsers(neededImages(queries.view()), late)
+    .catch((error: unknown) => {
+      log.warn('daemon.disk-not-measured', { error: String(error) });
+      return [];
+    });
   const endedMs = clock.monotonicMs();
   measurement.nextMs = endedMs + Math.max(pauseMsMin, pauseFactor * (endedMs - beganMs));
 }

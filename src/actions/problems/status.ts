@@ -18,6 +18,7 @@ import { isUp } from '../../model/container.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 import { mountRowsOf } from '../../cluster/decide/locations/mount-rows.ts';
+import { waitsOf } from '../../cluster/decide/waits.ts';
 import { runningTrial } from '../../cluster/decide/releases/running-trial.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
@@ -94,6 +95,10 @@ export async function describeStatus(
       ({ type, name, untilMs }) =>
         untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
     );
+  const waits = queries
+    .all('project')
+    .filter(({ name }) => !isStandalone(name) && (project ?? name) === name)
+    .flatMap(({ name }) => waitsOf(queries.view(), name).map((text) => ({ projectName: name, text })));
   const mounts = project === undefined ? [] : mountRowsOf(queries.view(), project);
   const facts = { view: queries.view(), histories: historiesOf(proxies), nowMs: clock.nowMs() };
   const serverErrors = project === undefined ? 0 : serverErrorsOf(facts, project);
@@ -105,6 +110,7 @@ export async function describeStatus(
       protection: await protectionOf(context, project, ownData.map(ownDataText)),
     }),
     ...(silences.length === 0 ? {} : { silences }),
+    ...(waits.length === 0 ? {} : { waits }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),
     nodes: queries
       .all('node')

@@ -11,7 +11,7 @@ export type FitAdvice = (advice: string) => string;
 
 /** A table of the applications, and a paragraph for each problem. */
 export function statusText(status: ClusterStatus, nowMs: number, fit: FitAdvice = String): string {
-  const { applications, problems, nodes, silences = [] } = status;
+  const { applications, problems, nodes, silences = [], waits = [] } = status;
   const rows = applications.map((application) => {
     const { name, running, desired, urls } = application;
     const own = problems.filter((one) => one.projectName === name);
@@ -34,6 +34,7 @@ export function statusText(status: ClusterStatus, nowMs: number, fit: FitAdvice 
         ? []
         : `The new version of ${name} is on trial, which ends in ${spanOf(trialEndsMs - nowMs)}.`,
     ),
+    ...waits.map((one) => `Waiting in ${one.projectName}: ${one.text}.`),
     ...silences.map(
       (one) => `The ${one.type} ${one.name} is silenced for ${spanOf(one.untilMs - nowMs)}.`,
     ),

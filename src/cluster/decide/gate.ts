@@ -1,13 +1,14 @@
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
-import type { View } from '../state/view.ts';
+import { get, type View } from '../state/view.ts';
 import { hasLostPort } from './allocate-ports.ts';
 import { patch } from './draft.ts';
 import { crowdedSlots, isCurrent, isLeaving, isLost, projectGraph, type ProjectGraph } from './facts.ts';
 import { writersAwaitedBy } from './locations/handover.ts';
 import { holdOn } from './locations/holds.ts';
 import { formerWriter } from './locations/sole-writers.ts';
+import { placeText } from './locations/written-places.ts';
 import { namespaceServices } from './namespaces.ts';
 import { asVersionOf } from './versions.ts';
 import { PortBook } from './port-book.ts';
@@ -70,19 +71,22 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
   return changes;
 }
 
-type Context = {
+type Starting = {
   readonly view: View;
   readonly ports: PortBook;
   readonly project: ProjectGraph;
   readonly service: ServiceObject;
   readonly task: TaskObject;
+};
+
+type Context = Starting & {
   readonly crowded: ReadonlySet<number>;
   readonly verdict: Verdict;
   readonly inTurn: ReturnType<typeof preStartTurns>;
 };
 
 function passOne(context: Context): Change[] {
-  const { view, ports, task, service, verdict } = context;
+  const { task, service, verdict } = context;
   let next = task;
   if (next.desired === 'fetched') {
     const joins = mayBeMade(context);
@@ -92,20 +96,33 @@ function passOne(context: Context): Change[] {
   if (
     next.desired === 'prepared' &&
     verdict.kind === 'holds' &&
-    mayStart(next) &&
-    // Wait for a pending restart, or the container would start twice.
-    next.restartCount >= service.restartCount &&
-    !isReplacedElsewhere(context) &&
-    !hasLostPort(ports, next) &&
-    holdOn(view, next) === undefined &&
-    writersAwaitedBy(view, service, next).length === 0 &&
-    filesAwaitedBy(view, service, next) === undefined &&
-    (next.isSoleWriter !== true || formerWriter(view, service.id) === undefined)
+    startWaitOf({ ...context, task: next }) === null
   )
     next = context.inTurn({ ...next, desired: 'running' }) ?? next;
   const error = errorOf(next, verdict);
   if (error !== next.status.error) next = { ...next, status: { ...next.status, error } };
   return next === task ? [] : [patch<'task'>(task, next)];
+}
+
+/** What a prepared task waits for, apart from its dependencies; null if it may start. The text follows its name. */
+export function startWaitOf(context: Starting): string | null {
+  const { view, ports, service, task } = context;
+  const hold = holdOn(view, task);
+  if (hold !== undefined) return `is stopped while its data is being ${hold.purpose}`;
+  // With a pending restart, the container would start twice.
+  if (!mayStart(task) || task.restartCount < service.restartCount)
+    return 'is stopping, and then starts again';
+  if (isReplacedElsewhere(context)) return 'is moving to another node';
+  if (hasLostPort(ports, task)) return 'waits for a port that another container has taken';
+  const [writer] = writersAwaitedBy(view, service, task);
+  if (writer !== undefined)
+    return `waits until ${writer.task.containerName} has ended, which writes to ${placeText(writer.place)}`;
+  const files = filesAwaitedBy(view, service, task);
+  if (files !== undefined) return `waits until its node has the files of ${files.path}`;
+  const former = task.isSoleWriter === true ? formerWriter(view, service.id) : undefined;
+  if (former === undefined) return null;
+  const hostname = get(view, 'node', former.nodeId ?? '')?.hostname;
+  return `is the only writer of its data, and waits until ${hostname} must have stopped the former one`;
 }
 
 /** The IDs of the containers whose namespaces it joins; null if it can't be created yet. */
@@ -172,7 +189,7 @@ function mayStart(task: TaskObject): boolean {
 }
 
 /** It is about to move: a job would run on both nodes. */
-function isReplacedElsewhere({ view, project, service, task }: Context): boolean {
+function isReplacedElsewhere({ view, project, service, task }: Starting): boolean {
   return (
     isToMove(view, service, task) &&
     (project.tasks.get(service.name) ?? []).some(

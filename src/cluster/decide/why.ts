@@ -7,21 +7,18 @@ import type { Service } from '../../model/project.ts';
 import { hasTriggers, isJob, isJobRun } from '../../model/services/service-kinds.ts';
 import { allOf, get, revisionsOfProject, type View } from '../state/view.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
-import { dataPlaces, dataWaits } from './locations/explain.ts';
+import { dataPlaces } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
 import { lenderOf } from './updates/lent-routes.ts';
 import { lastStopFailure } from './updates/stop-failures.ts';
 import { failureOutlook, updateLines } from './updates/update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
-import { writersAwaitedBy } from './locations/handover.ts';
-import { placeText } from './locations/written-places.ts';
-import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
-import { verdictOf } from './verdict.ts';
+import { isRemovalFailing, waitOf } from './waits.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
 import { hasFailed, versionsOf } from './revisions.ts';
-import { slowStopText } from './updates/slow-stops.ts';
+import { slowStopMsOf } from './updates/slow-stops.ts';
 import { isSkipped } from './wake.ts';
 
 type Question = {
@@ -64,7 +61,6 @@ export function explainService(view: View, question: Question): string[] {
     ...(shown.length < tasks.length ? [`and ${tasks.length - shown.length} more`] : []),
     ...(failure === undefined ? [] : [`a hook failed ${since(failure.timeMs)} ago: ${failure.message}`]),
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
-    ...dataWaits(view, service),
     ...misplacedLines(view, tasks),
     ...lendingLines(view, service),
     ...updateLines(view, service, { since, isViewer: question.isViewer }),
@@ -106,9 +102,7 @@ function taskLine(context: Context, { withheldIds = [] }: Question): string {
 function situationOf(context: Context): string {
   const { task, service } = context;
   const { status } = task;
-  const stopping = slowStopText(context.project, service, task);
-  if (stopping !== null) return stopping;
-  if (isLeaving(task)) return 'is being removed';
+  if (isLeaving(task) || slowStopMsOf(service, task) !== null) return waitingText(context);
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
   if (isSkipped(task))
@@ -132,23 +126,13 @@ function completedText({ spec }: ServiceObject): string {
 }
 
 function waitingText({ project, service, task }: Context): string {
-  const verdict = verdictOf(project, service);
-  if (verdict.kind === 'waits') return verdict.reason;
-  if (verdict.kind === 'failed') return `is not started: ${verdict.reason}`;
-  const [writer] = task.desired === 'prepared' ? writersAwaitedBy(project.view, service, task) : [];
-  if (writer !== undefined)
-    return `waits until ${writer.task.containerName} has ended, which writes to ${placeText(writer.place)}`;
-  const [holder] = task.isAllocated ? [] : portHoldersAwaitedBy(project.view, service, task);
-  if (holder !== undefined) return `waits until ${holder.containerName} has given up its port`;
   const { error } = task.status;
-  if (error !== null) {
-    const message = withoutContainerName(error.message, task.containerName);
-    // The hint has the reason of each node.
-    return `waits: ${message}${error.code === 'CLUSTER_NO_NODE' && error.hint !== null ? `: ${error.hint}` : ''}`;
-  }
-  return task.desired === 'fetched'
-    ? 'pulls its image, and waits for its turn to replace the previous container'
-    : 'is being started';
+  const wait = waitOf(project, service, task);
+  if (error === null || error.code === 'CLUSTER_DEPENDENCY_FAILED') return wait;
+  const message = withoutContainerName(error.message, task.containerName);
+  if (isLeaving(task)) return isRemovalFailing(task) ? `${wait}: ${message}` : wait;
+  // The hint has the reason of each node.
+  return `waits: ${message}${error.code === 'CLUSTER_NO_NODE' && error.hint !== null ? `: ${error.hint}` : ''}`;
 }
 
 function runningText({ project, service, task, since }: Context): string {

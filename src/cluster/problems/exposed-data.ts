@@ -1,10 +1,16 @@
 import { copyLabels, isOldCopy, keptAdvice } from '../../model/data/data-hold.ts';
-import { ownDataAdvice, ownDataLabels, ownDataText } from '../../model/data/own-data.ts';
+import {
+  ownDataAdvice,
+  ownDataLabels,
+  ownDataText,
+  projectOfKeptChanges,
+} from '../../model/data/own-data.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
 import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
+import { reportsOf } from './nodes.ts';
 import { factsOf } from '../decide/locations/service-facts.ts';
 
 /** Data that a container with a generated compose file has written outside of its volumes. */
@@ -77,6 +83,24 @@ export function* dataLeftBehind({ view }: Facts): Iterable<Finding> {
         keptAdvice(name),
     };
   }
+}
+
+/** Reports the files of removed containers that a node could not save in volumes. */
+export function* unsavedData(facts: Facts): Iterable<Finding> {
+  for (const [{ hostname }, { keptChanges = [] }] of reportsOf(facts))
+    for (const path of keptChanges) {
+      const projectName = projectOfKeptChanges(path);
+      yield {
+        kind: 'data-outside-volume',
+        key: `data-unsaved:${path}`,
+        severity: 'warning',
+        title: 'Data left behind',
+        subject: { type: 'application', name: projectName },
+        projectName,
+        cause: 'it runs without the files of a former container, which could not be saved in a volume',
+        fix: `on ${hostname}, copy what you need from ${path}, and then delete that directory`,
+      };
+    }
 }
 
 /** Databases that a push or `deploy` has published on all addresses. */

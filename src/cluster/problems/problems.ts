@@ -7,7 +7,7 @@ import { withRevision } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
 import { failingRecords } from './dns-records.ts';
 import { withEndedCauses } from './ended-causes.ts';
-import { dataLeftBehind, dataOutsideVolumes, publicDatabases } from './exposed-data.ts';
+import { dataLeftBehind, dataOutsideVolumes, publicDatabases, unsavedData } from './exposed-data.ts';
 import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
@@ -67,6 +67,7 @@ const finders: readonly Finder[] = [
   unappliedSettings,
   dataOutsideVolumes,
   dataLeftBehind,
+  unsavedData,
   publicDatabases,
   // Of two problems with the same ID, the later one counts.
   failingRoutes,

@@ -14,6 +14,7 @@ import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
 import { isPaused, presentUpdate } from '../decide/update.ts';
 import { updateError } from '../decide/updates/update-text.ts';
 import { verdictOf } from '../decide/verdict.ts';
+import { isRemovalFailing } from '../decide/waits.ts';
 import {
   allOf,
   get,
@@ -245,6 +246,16 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       title: "Can't start",
       cause: `${name} can't be started`,
       detail: error === null ? undefined : withoutContainerName(error.message, name),
+      sinceMs: updatedMs,
+    };
+  const rivals = task.desired === 'fetched' ? tasksOfService(view, task.serviceId) : [];
+  const stuck = rivals.find((one) => one.slot === task.slot && isRemovalFailing(one));
+  if (stuck !== undefined)
+    return {
+      kind: 'not-started',
+      title: "Can't start",
+      cause: `${name} can't be started, because the previous container can't be removed`,
+      detail: stuck.status.error?.message,
       sinceMs: updatedMs,
     };
   if (state === 'exited' && exitCode !== 0 && task.desired === 'running' && status.desired === 'running')

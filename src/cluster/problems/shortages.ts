@@ -43,8 +43,7 @@ function unusedFix(
 ): string {
   return kind === 'cache'
     ? `the build cache has ${amount}: on ${hostname}, \`flotilla builder prune -af\` removes what no build is using`
-    : `images that no container uses have ${amount}: on ${hostname}, \`flotilla image prune -af\` removes them, ` +
-        'including those for a rollback';
+    : `images that no container uses have ${amount}: on ${hostname}, \`flotilla image prune -af\` removes them`;
 }
 
 function diskFix(

@@ -68,16 +68,17 @@ function timeIn(from: JsonRecord, key: string): number {
 
 /**
  * The disk usage of images: unpacked layers, and the compressed blobs that are needed to push or repair them.
- * Shared ones are counted once. `reclaimableBytes`: the size of those that no container's image needs.
+ * Shared ones are counted once. `reclaimableBytes`: the size of those that no used or kept image needs.
  */
 export async function imageDiskUsage(
   core: ImageCore,
   usersOf: (imageId: string) => readonly string[],
+  keptIds: ReadonlySet<string>,
 ): Promise<DiskUsage['images']> {
   const images = [...core.index.state().images.values()];
   const used = images.filter((image) => usersOf(image.id).length > 0);
   const all = await partsOf(core, images);
-  const kept = await partsOf(core, used);
+  const kept = await partsOf(core, [...used, ...images.filter(({ id }) => keptIds.has(id))]);
   const usersOfLayer = new Map<string, number>();
   for (const diffId of images.flatMap(({ diffIds }) => [...new Set(diffIds)]))
     usersOfLayer.set(diffId, (usersOfLayer.get(diffId) ?? 0) + 1);

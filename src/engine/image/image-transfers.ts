@@ -68,7 +68,7 @@ export function imageTransfers(
     },
     history: async (reference) => await imageHistory(core, core.need(reference)),
     inspect: async (reference) => await inspectImage(core, core.need(reference)),
-    usage: async () => await imageDiskUsage(core, usersOf),
+    usage: async (keptIds = new Set()) => await imageDiskUsage(core, usersOf, keptIds),
     layerIds: async () =>
       new Set([...core.index.state().images.values()].flatMap((image) => image.diffIds)),
     prune: async (filters, kept) => {

@@ -64,6 +64,9 @@ export type Snapshots = {
    * afterwards.
    */
   readonly takeChanges: (containerId: string, target: string) => void;
+  /** Like `takeChanges`, to a directory of this name among the kept ones. That needs no space, and can be repeated. */
+  readonly keepChanges: (containerId: string, name: string) => void;
+  readonly keptChanges: () => Promise<string[]>;
   /** Unmounts and removes it with the container's changes, if it exists. */
   readonly remove: (containerId: string) => Promise<void>;
   readonly list: () => Promise<readonly string[]>;
@@ -101,7 +104,7 @@ type Paths = {
  * operations take a fifth of the time that they would take in the thread pool.
  */
 export async function openSnapshots(root: string, disk: SyncQueue): Promise<Snapshots> {
-  const { containers, trash, places, nothing } = await makeFolders(root);
+  const { containers, trash, places, nothing, kept } = await makeFolders(root);
 
   const pathsOf = (containerId: string): Paths => {
     if (!/^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(containerId))
@@ -148,6 +151,12 @@ export async function openSnapshots(root: string, disk: SyncQueue): Promise<Snap
     else await removeTree(aside);
   };
 
+  const takeChanges = (containerId: string, target: string): void => {
+    const paths = pathsOf(containerId);
+    unmountAll(paths.rootfs);
+    renamePathSync(paths.upper, target);
+  };
+
   for (const name of await listDir(containers)) {
     if (layersOf(pathsOf(name)) === null) await remove(name);
   }
@@ -189,11 +198,11 @@ export async function openSnapshots(root: string, disk: SyncQueue): Promise<Snap
       return { rootfs: paths.rootfs };
     },
     unmount: (containerId) => unmountAll(pathsOf(containerId).rootfs),
-    takeChanges: (containerId, target) => {
-      const paths = pathsOf(containerId);
-      unmountAll(paths.rootfs);
-      renamePathSync(paths.upper, target);
+    takeChanges,
+    keepChanges: (containerId, name) => {
+      if (pathExistsSync(pathsOf(containerId).upper)) takeChanges(containerId, join(kept, name));
     },
+    keptChanges: async () => (await listDir(kept)).map((name) => join(kept, name)),
     remove,
     list: async () => await listDir(containers),
     upperDir: (containerId) => pathsOf(containerId).upper,
@@ -218,20 +227,19 @@ export async function openSnapshots(root: string, disk: SyncQueue): Promise<Snap
   };
 }
 
-async function makeFolders(root: string): Promise<{
-  readonly containers: string;
-  readonly trash: string;
-  readonly places: string;
-  readonly nothing: string;
-}> {
+async function makeFolders(
+  root: string,
+): Promise<Readonly<Record<'containers' | 'trash' | 'places' | 'nothing' | 'kept', string>>> {
   const folders = {
     containers: join(root, 'containers'),
     trash: join(root, 'trash'),
     places: join(root, 'places'),
     nothing: join(root, 'nothing'),
+    kept: join(root, 'kept'),
   };
   await ensureDir(folders.containers, 0o711);
   await ensureDir(folders.trash);
+  await ensureDir(folders.kept, 0o700);
   makePlaces(folders.places);
   makeDirExact(folders.nothing, 0o755);
   for (const name of await listDir(folders.trash)) await removeTree(join(folders.trash, name));

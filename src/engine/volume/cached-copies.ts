@@ -70,7 +70,7 @@ export class CachedCopies {
       totalCount: entries.length,
       activeCount: 0,
       sizeBytes: entries.reduce((sum, one) => sum + one.usedBytes, 0),
-      reclaimableBytes: entries.reduce((sum, one) => sum + one.freedBytes, 0),
+      reclaimableBytes: 0,
     };
   }
 

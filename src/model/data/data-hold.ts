@@ -94,10 +94,18 @@ export function keptUntilMs({
   readonly labels: Readonly<Record<string, string>>;
   readonly createdMs: number;
 }): number | undefined {
-  const isUnknown = copyLabels.unknown in labels && isOldCopy({ labels });
-  return isUnknown || (copyLabels.removedId in labels && !(copyLabels.lasting in labels))
+  return isUnknownCopy({ labels }) || (copyLabels.removedId in labels && !(copyLabels.lasting in labels))
     ? createdMs + keptMs
     : undefined;
+}
+
+/** Whether a kept volume has files of an unknown kind, which a container has written outside its volumes. */
+export function isUnknownCopy({
+  labels,
+}: {
+  readonly labels: Readonly<Record<string, string>>;
+}): boolean {
+  return copyLabels.unknown in labels && isOldCopy({ labels });
 }
 
 export function keptAdvice(name: string): string {

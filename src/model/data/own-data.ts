@@ -26,11 +26,29 @@ export const ownDataShape = named(
   }),
 );
 
-/** The labels of a volume with such data: where it was, and which run of which container it is complete for. */
-export const ownDataLabels = { path: 'io.flotilla.written-at', run: 'io.flotilla.written-by' } as const;
+/** The labels of a volume with such data. */
+export const ownDataLabels = {
+  /** Where the data was. */
+  path: 'io.flotilla.written-at',
+  /** The run of the container that it is complete for. */
+  run: 'io.flotilla.written-by',
+  /** The largest of the unknown files that the disk had no room for. */
+  dropped: 'io.flotilla.written-dropped',
+} as const;
 
 /** How many kept volumes a path can have before new versions are refused. Each may be the only copy of its files. */
 export const savedCopiesMax = 10;
+
+/** Names the directory that keeps a removed container's files if they can't be saved in volumes. */
+export function keptChangesName(
+  task: Readonly<Record<'projectName' | 'containerName' | 'containerId', string>>,
+): string {
+  return `${task.projectName}.${task.containerName}.${task.containerId.slice(0, 12)}`;
+}
+
+export function projectOfKeptChanges(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1).replace(/\..*/, '');
+}
 
 export function isOwnDatabase({ example }: OwnData): boolean {
   return isDatabaseName(withoutLog(example));

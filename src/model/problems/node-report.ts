@@ -70,6 +70,8 @@ export const nodeReportShape = object({
   conflicts: optional(listOf(conflictShape)),
   /** Of the containers whose data Flotilla looks after. */
   ownData: optional(listOf(ownDataShape)),
+  /** The directories with the files of removed containers whose data could not be saved in volumes. */
+  keptChanges: optional(listOf(text)),
   withheld: optional(listOf(withheldShape)),
   /** While its disk is filling: the largest user, if it has a notable part in that. */
   diskUser: optional(diskUserShape),

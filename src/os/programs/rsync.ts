@@ -3,8 +3,7 @@ import { text } from 'node:stream/consumers';
 import { AppError } from '../../base/app-error.ts';
 import { writeFileWhole } from '../files.ts';
 import { type Pipe, type ProgramEnd, runPiped } from './program-pipe.ts';
-import { errorName } from '../libc.ts';
-import { run, startChild } from '../spawn.ts';
+import { run, startGroup } from '../spawn.ts';
 import { keptEntriesGlob } from '../paths/staging-names.ts';
 
 /**
@@ -164,29 +163,18 @@ export async function runCopyScript(
   args: readonly string[],
   signal: AbortSignal,
 ): Promise<string> {
-  const child = startChild(['bash', '-e', '-o', 'pipefail', '-c', script, 'bash', ...args], {
+  const child = startGroup(['bash', '-e', '-o', 'pipefail', '-c', script, 'bash', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
+    signal,
   });
   const texts = Promise.all(
     [child.stdout, child.stderr].map((one) => (one === null ? Promise.resolve('') : text(one))),
   );
-  const kill = (): void => killGroup(child.pid);
-  signal.addEventListener('abort', kill);
-  if (signal.aborted) kill();
-  const { code } = await child.ended.finally(() => signal.removeEventListener('abort', kill));
+  const { code } = await child.ended;
   const [stdout = '', stderr = ''] = await texts;
   signal.throwIfAborted();
   refuseFailure({ code, stderr });
   return stdout;
-}
-
-function killGroup(pid: number): void {
-  try {
-    if (pid > 1) process.kill(-pid, 'SIGKILL');
-  } catch (error) {
-    if (errorName(error) !== 'ESRCH') throw error;
-  }
 }
 
 /** Renames a file or a tree, or copies it if the target is on another disk, and writes it to that disk. */

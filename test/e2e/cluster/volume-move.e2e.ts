@@ -115,7 +115,7 @@ test('files keep all their properties, also those that change during the copy, a
   );
   const { ended, resume } = await moveUntil(third, 'final');
   expect(await manager.ok(['why', 'app_db'])).toContain(
-    'it is stopped while its data is being moved to node3',
+    'is stopped while its data is being moved to node3',
   );
   expect((await manager.run(['volume', 'move', 'app_data', 'node3'])).stderr).toContain(
     'CLUSTER_DATA_BUSY',

@@ -46,10 +46,11 @@ CacheUsage: id kind title sizeBytes createdMs usedMs isShared
 CertificateStatus: source state expiresMs renewsMs problem
 CertificateStatus.problem: message hint
 BackupFrequency: everyMs intervalMs
-ClusterStatus: applications problems nodes silences serverErrors protection mounts
+ClusterStatus: applications problems nodes silences waits serverErrors protection mounts
 ClusterStatus.applications: name running desired ready urls isInMaintenance isUnknown trialEndsMs
 ClusterStatus.mounts: name kind services nodes
 ClusterStatus.nodes: id hostname usage
+ClusterStatus.waits: projectName text
 ClusterTuning: addressPools snapshotEntries trailingEntries labels caGeneration
 ClusterTuning.addressPools: cidr prefixLength
 ClusterVolume: name projectName labels node isInUse isKept keptUntilMs sizeBytes lastBackupMs isRestored

@@ -13,7 +13,7 @@ import {
   storable,
   type UpOptions,
 } from './accept.ts';
-import { admit, apply, shareImages, store } from './apply.ts';
+import { admit, type Admitted, type Applied, apply, shareImages, store } from './apply.ts';
 import { allChecks, checksWithoutData, planDeployment } from './plan.ts';
 import {
   deploymentRemarks,
@@ -45,18 +45,16 @@ export async function* up(
   yield* shareImages(plan);
   const admitted = yield* admit(plan);
   using _lock = await lockData(context, { operation: 'deployment', project: name });
-  const deploy = async function* (ready: typeof admitted): Events {
-    // A restore may have begun while the images were fetched.
-    const applied = await apply(ready, () => requireDeployable(context, name));
-    yield* followDeployment(applied, deploymentRemarks);
-  };
+  // A restore may have begun while the images were fetched.
+  const applyNow = (ready: Admitted): Promise<Applied> =>
+    apply(ready, () => requireDeployable(context, name));
   const { project, configFiles } = admitted.deployment;
   const mayCopyFiles =
     Object.values(project.services).some((one) => keepsData(one, configFiles)) ||
     (isGuarded(admitted.deployment) &&
       filledTargetsOf(context.queries.view(), admitted.deployment).size > 0);
-  if (!mayCopyFiles) return yield* deploy(admitted);
-  yield* (await import('../../own-data/in-deployments.ts')).keepingData(admitted, deploy);
+  if (!mayCopyFiles) return yield* followDeployment(await applyNow(admitted), deploymentRemarks);
+  yield* (await import('../../own-data/in-deployments.ts')).keepingData(admitted, applyNow);
 }
 
 /** Creates the containers of a backup. The restore has the lock, and brings the data. */

@@ -5,12 +5,9 @@ import { shellWord } from '../../../base/shell-word.ts';
 import { projectPathsOf } from './path-volumes.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
-import { fencingsOf } from '../standby/fencing.ts';
-import { holdOn } from './holds.ts';
 import { boundPaths, isLocalVolume, isOverlapping, isProjectPath } from './mounts.ts';
 import { dataName } from './node-data.ts';
 import { type Location, locationsOf, ownerName } from './record.ts';
-import { formerWriter } from './sole-writers.ts';
 
 /** A path or volume of a service, and a node that has it. `name`: as commands name it. */
 type Whereabouts = Pick<NodeData, 'kind' | 'name'> & {
@@ -24,19 +21,6 @@ export function dataPlaces(view: View, service: ServiceObject): string[] {
   return [...byWhat].map(
     ([what, all]) => `${what} on ${[...new Set(all.map((one) => one.hostname))].sort().join(', ')}`,
   );
-}
-
-/** Why containers of the service are kept from running, for the sake of their data. */
-export function dataWaits(view: View, service: ServiceObject): string[] {
-  const holds = new Set(tasksOfService(view, service.id).flatMap((task) => holdOn(view, task) ?? []));
-  const lost = get(view, 'node', formerWriter(view, service.id)?.nodeId ?? '');
-  const data = fencingsOf(view, service.projectName).has(service.id) ? 'its data' : 'shared storage';
-  return [
-    ...[...holds].map((hold) => `it is stopped while its data is being ${hold.purpose}`),
-    ...(lost === undefined
-      ? []
-      : [`it is the only writer of ${data}, and waits until ${lost.hostname} must have stopped it`]),
-  ];
 }
 
 /** What to do if a service can't run on the node that has its data. Ways that keep the data come first. */

@@ -1,0 +1,160 @@
+import { join } from 'node:path';
+import { AppError } from '../base/app-error.ts';
+import { sha256Hex } from '../base/sha256.ts';
+import { type ContainerInfo, isUp } from '../model/container.ts';
+import { copyLabels, isUnknownCopy, keptName } from '../model/data/data-hold.ts';
+import { parentOf } from '../model/data/find-own-data.ts';
+import { ownDataLabels } from '../model/data/own-data.ts';
+import { roomForUnknown } from '../model/data/unknown-files.ts';
+import { bytesAbove } from '../model/free-space.ts';
+import { volumeKeyOf } from '../model/generated-keys.ts';
+import { diskSpace, fileFacts, freeBytes, removeTree } from '../os/files.ts';
+import { closeRootfs, openRootfs, type Rootfs } from '../os/rootfs.ts';
+import { treeSizes } from '../os/tree-size.ts';
+import type { Engine, OwnDataWanted } from './engine.ts';
+import { described, type OwnPlace, placesOf } from './own-data.ts';
+import { copyUp } from './volume/copy-up.ts';
+import { lastReserveOf, withinRoom } from './volume/room.ts';
+
+/** A place of a container, and the volume that it is to become. Without `wanted`, the container is being removed. */
+type Saving = {
+  readonly container: ContainerInfo;
+  readonly place: OwnPlace;
+  readonly wanted: OwnDataWanted | null;
+  /** The largest of the files that it lacks for want of room. */
+  readonly dropped?: readonly string[];
+};
+
+const droppedNamesMax = 5;
+
+/**
+ * Saves what a stopped container has written outside its mounts: one place into its new volume, or all places into kept
+ * volumes. What has been saved since its last run is skipped.
+ */
+export async function saveOwnData(
+  engine: Engine,
+  id: string,
+  wanted: OwnDataWanted | null,
+): Promise<void> {
+  const container = engine.containers.get(id);
+  if (container?.startedMs == null) return;
+  const saved = (await engine.volumes.list()).flatMap(({ labels }) =>
+    labels[ownDataLabels.run] === runOf(container) ? (labels[ownDataLabels.path] ?? []) : [],
+  );
+  const named = wanted === null ? saved : [wanted.path];
+  // The unknown files come first, because dropping some makes room on a full disk.
+  for (const place of (await placesOf(engine, id, { named, limit: Infinity })).toReversed()) {
+    if (wanted === null ? saved.includes(place.path) : wanted.path !== place.path) continue;
+    const saving = { container, place, wanted };
+    await save(engine, place.isUnknown === true ? await withRoom(engine, saving) : saving);
+  }
+}
+
+function runOf({ id, startedMs }: ContainerInfo): string {
+  return `${id} ${startedMs}`;
+}
+
+/** Makes room for a copy of unknown files, as `roomForUnknown` decides. Returns what is left to save. */
+async function withRoom({ volumes, paths }: Engine, saving: Saving): Promise<Saving> {
+  const { container, place } = saving;
+  const { upper } = paths(container.id).rootfs;
+  const files = [];
+  for (const name of place.files)
+    files.push({ name, sizeBytes: (await fileFacts(join(upper, name)))?.sizeBytes ?? 0 });
+  const older = (await volumes.list())
+    .filter((one) => isUnknownCopy(one) && one.labels[ownDataLabels.run] !== runOf(container))
+    .filter((one) => volumes.usersOf(one.name).length === 0)
+    .sort((a, b) => a.createdMs - b.createdMs);
+  const sizes = await treeSizes(older.map((one) => one.mountpoint));
+  const copies = older.map(({ name, mountpoint }) => ({ name, sizeBytes: sizes.get(mountpoint) ?? 0 }));
+  const room = roomForUnknown({ files, copies, roomBytes: bytesAbove('low', await diskSpace(upper)) });
+  const dropped = new Set(room.dropped.map((one) => one.name));
+  for (const name of dropped) await removeTree(join(upper, name));
+  for (const { name } of room.removed) await volumes.remove(name);
+  const left = place.files.filter((one) => !dropped.has(one));
+  return {
+    ...saving,
+    place: { ...place, files: left },
+    dropped: [...dropped].slice(0, droppedNamesMax),
+  };
+}
+
+async function save(engine: Engine, saving: Saving): Promise<void> {
+  const { container, place, wanted, dropped = [] } = saving;
+  const { keptAs, projectName, serviceName } = described(container, place);
+  const key = wanted?.key ?? volumeKeyOf(serviceName, place.path);
+  const ofKept = {
+    [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
+    [copyLabels.owner]: `${projectName}/${key}`,
+    ...(place.isUnknown === true && { [copyLabels.unknown]: 'true' }),
+    ...(dropped.length > 0 && { [ownDataLabels.dropped]: dropped.join(', ') }),
+  };
+  const present = wanted && (await engine.volumes.get(wanted.name));
+  const filledBy = present?.labels[ownDataLabels.run];
+  // A failed deployment has filled it from this very container, or from its volume, which has been in use since.
+  const isOutdated =
+    present !== null &&
+    filledBy !== undefined &&
+    (filledBy.startsWith(container.id) ||
+      (place.inVolume !== undefined && wanted?.labels !== undefined)) &&
+    engine.volumes.usersOf(present.name).length === 0;
+  const labels = isOutdated ? present.labels : present === null ? wanted?.labels : undefined;
+  const incoming = {
+    name: labels === undefined || wanted === null ? keptAs : wanted.name,
+    id: container.id,
+  };
+  const transfers = await engine.volumes.transfers();
+  try {
+    const never = new AbortController().signal;
+    const fillDir = async (dir: string): Promise<void> =>
+      withinRoom({ dir, reserveBytes: lastReserveOf(await freeBytes(dir)) }, never, (signal) =>
+        fill(engine, saving, { dir, signal }),
+      );
+    await transfers.receiveBy(incoming, fillDir, never);
+    if (isOutdated)
+      await engine.volumes.rename(present, {
+        name: keptName(present.name, {
+          verb: 'replaced',
+          nowMs: present.createdMs,
+          id: sha256Hex(`${present.createdMs}`),
+        }),
+        labels: { ...ofKept, [ownDataLabels.run]: '' },
+      });
+    await transfers.makeVolume(incoming, {
+      ...(labels ?? ofKept),
+      [ownDataLabels.path]: place.path,
+      [ownDataLabels.run]: runOf(container),
+    });
+  } finally {
+    await transfers.discard(incoming);
+  }
+}
+
+/** Creates `_data` in `dir`, with the files of a place. */
+function fill(
+  engine: Engine,
+  { container, place: { path, form, files, inVolume }, wanted }: Saving,
+  { dir, signal }: { readonly dir: string; readonly signal: AbortSignal },
+): Promise<void> {
+  const target = form === 'file' ? parentOf(path) : path;
+  const only = form === 'directory' ? undefined : files.map((one) => `./${one.slice(target.length)}`);
+  return engine.containers.withRoot(container.id, async (mounted) => {
+    // A running container could redirect the copy with links, and would write on after it.
+    if (isUp(engine.containers.get(container.id) ?? container))
+      throw new AppError({
+        code: 'ENGINE_CONTAINER_RUNNING',
+        message: `${container.name} is running, so ${path} can't be copied`,
+        hint: 'try again',
+      });
+    using opened = new DisposableStack();
+    const open = (at: string): Rootfs => opened.adopt(openRootfs(at), closeRootfs);
+    const isShared = inVolume !== undefined;
+    // If a deployment fails, the container runs again, so it must share no file with its new volume.
+    const linkedFrom =
+      wanted === null && !isShared ? open(engine.paths(container.id).rootfs.upper) : undefined;
+    await copyUp(
+      { root: open(inVolume?.mountpoint ?? mounted), target: inVolume?.dir ?? target },
+      { dir, to: join(dir, '_data'), only, isShared, linkedFrom, signal },
+    );
+  });
+}
