@@ -27,8 +27,12 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function printFailure(error: unknown): void {
+/** Prints a failure, and what `status` says at that moment. */
+async function printFailure(error: unknown): Promise<void> {
   print(`FAILED ${error instanceof Error ? error.stack : String(error)}`);
+  const desk = lab.machines.findLast((one) => one.isOn);
+  const status = await desk?.run(['status'], { timeoutMs: 30_000 }).catch(() => undefined);
+  print(`--- flotilla status\n${status === undefined ? 'no answer' : status.stdout + status.stderr}`);
 }
 
 function day(title: string): void {
@@ -326,7 +330,7 @@ async function playDays(company: Company, urls: readonly string[]): Promise<bool
   for (const play of [tuesday, wednesday, thursday, thursdayNoon, thursdayEvening])
     await play(company).catch((error: unknown) => {
       badDays += 1;
-      printFailure(error);
+      return printFailure(error);
     });
   const badTime = await friday(company);
   return (await checkBooks(company, await load.end(), badTime)) && badDays === 0;
@@ -337,7 +341,7 @@ try {
   process.exitCode = (await playWeek(lab, gitea)) ? 0 : 1;
 } catch (error) {
   for (const one of lab.machines) print(`--- ${one.name}\n${one.log(8)}`);
-  printFailure(error);
+  await printFailure(error);
   process.exitCode = 1;
 } finally {
   if (isKept) await keepRunning(lab).catch(printFailure);

@@ -7,6 +7,7 @@ import {
   type SourceRequest,
 } from '../../api/sources.ts';
 import { AppError } from '../../base/app-error.ts';
+import { derived } from '../../base/derived.ts';
 import { limits } from '../../base/limits.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { RevisionObject, SourceFile } from '../../model/objects.ts';
@@ -183,7 +184,7 @@ export async function* runJobAs<Job extends SourceJob>(
       jail === null
         ? { env: { ...context.daemon.clientEnv, ...token } }
         : { env: { ...token }, jail: jail.root };
-    yield* runSourceJob<Job>({ ...job, ...access }, signal);
+    yield* runSourceJob<Job>(context, { ...job, ...access }, signal);
   } finally {
     lent?.end();
     await jail?.close();
@@ -191,24 +192,26 @@ export async function* runJobAs<Job extends SourceJob>(
 }
 
 const workersMax = 8;
-let workers = 0;
+const workersOf = derived((_daemon: Context['daemon']) => ({ count: 0 }));
 
 /** Runs a job in a process of its own. Errors: BASE_LIMIT, and those of the job. */
 export async function* runSourceJob<Job extends SourceJob>(
+  { daemon }: Pick<Context, 'daemon'>,
   job: Job & JobAccess,
   signal: AbortSignal,
 ): AsyncGenerator<JobEvent<Job>, void, undefined> {
-  if (workers >= workersMax)
+  const workers = workersOf(daemon);
+  if (workers.count >= workersMax)
     throw new AppError({
       code: 'BASE_LIMIT',
       message: `this node is already loading ${workersMax} applications`,
       hint: 'try again in a moment',
     });
-  workers += 1;
+  workers.count += 1;
   try {
     yield* (await import('./source-process.ts')).startSourceProcess<Job>(job, signal).events;
   } finally {
-    workers -= 1;
+    workers.count -= 1;
   }
 }
 

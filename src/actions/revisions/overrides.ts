@@ -69,7 +69,7 @@ export const overrideActions: readonly Action[] = [
       checkOwner(queries, project);
       const job = { kind: 'additions', projectName: project, additions, env: daemon.clientEnv } as const;
       if (additions.length > 0)
-        for await (const change of runSourceJob(job, signal))
+        for await (const change of runSourceJob({ daemon }, job, signal))
           settlementsOf(queries).set(project, { ...change, additions, settled });
       return records.edit((table) => {
         const left = (key: 'volumes' | 'databases'): string[] => [
@@ -105,7 +105,7 @@ export const overrideActions: readonly Action[] = [
       }),
       env: context.daemon.clientEnv,
     } as const;
-    return toTheEnd(runSourceJob(job, new AbortController().signal));
+    return toTheEnd(runSourceJob(context, job, new AbortController().signal));
   }),
 ];
 

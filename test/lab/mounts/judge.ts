@@ -7,7 +7,7 @@ import { stepNames, unfold } from './plot.ts';
 import { publicLayoutOf } from './public-layout.ts';
 import { Fault, Story } from './story.ts';
 import { kindOf, type OpenServers, playTeam, shorten } from './team/play.ts';
-import { allTurns, plotOf } from './team/plot.ts';
+import { allTurns, mishapsOf, plotOf } from './team/plot.ts';
 
 /** `log`: the steps, of which the last one has the fault. */
 export type Verdict = { readonly log: readonly string[]; readonly fault: string | null };
@@ -62,7 +62,7 @@ export async function judgeAll(
   from?: string,
 ): Promise<never> {
   const { values } = readOptions();
-  if (values.stories !== '') throw new Error('STORIES must be team, or empty');
+  if (values.stories !== '') throw new Error('STORIES must be team, mishaps, or empty');
   const [only, steps] = [listed('ONLY', values.only, ways), listed('STEPS', values.steps, stepNames)];
   const results: boolean[] = [];
   const judge = async (title: string, seed: number, layout: Layout): Promise<void> => {
@@ -86,11 +86,14 @@ export async function judgeAll(
 export async function judgeTeams(open: OpenServers): Promise<never> {
   const { values } = readOptions();
   if (values.only + values.files + values.from !== '')
-    throw new Error('STORIES=team takes none of ONLY, FILES and FROM');
+    throw new Error(`STORIES=${values.stories} takes none of ONLY, FILES and FROM`);
   const named = listed('STEPS', values.steps, allTurns);
   const verdicts: (Verdict & { readonly seed: number })[] = [];
   for (const seed of seedsOf(values)) {
-    verdicts.push({ seed, ...(await playTeam(open, seed, named ?? plotOf(seed))) });
+    verdicts.push({
+      seed,
+      ...(await playTeam(open, seed, named ?? (values.stories === 'team' ? plotOf : mishapsOf)(seed))),
+    });
     report(`SEED=${seed}`, verdicts.at(-1));
   }
   for (const [kind, all] of Map.groupBy(verdicts, kindOf)) {

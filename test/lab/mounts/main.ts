@@ -23,6 +23,7 @@ const from = release?.isUpgraded
   ? /\d+\.\d+\.\d+/.exec(outputOf(release.program, '--version'))[0]
   : undefined;
 
-if (values.stories === 'team')
-  await judgeTeams(() => LabServers.open(positionals[0] ?? null, release?.program));
+const diskMb = values.stories === 'mishaps' ? 1_000 : undefined;
+if (['team', 'mishaps'].includes(values.stories))
+  await judgeTeams(() => LabServers.open(positionals[0] ?? null, release?.program, diskMb));
 else await judgeAll((layout) => LabMachines.open(layout, positionals[0] ?? null, release), from);

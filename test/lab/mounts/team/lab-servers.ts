@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { createClient } from '../../../../src/api/client.ts';
@@ -9,7 +9,7 @@ import { type Ran, type RunOptions, runProcess } from '../../../run-process.ts';
 import { type Lab, openLab } from '../../lab.ts';
 import { flotilla, type Machine } from '../../machine.ts';
 import { otherNames, postgresPaths, usualNames } from './project.ts';
-import { type Host, hosts, type Running, type Servers } from './servers.ts';
+import { type Crash, type Host, hosts, type Running, type Servers } from './servers.ts';
 
 const timeoutMs = 300_000;
 const filesScript = 'grep -qx postgres /proc/1/comm && stat -c %d:%i "$PGDATA"';
@@ -24,8 +24,11 @@ export class LabServers implements Servers {
   /** By process. */
   readonly #files = new Map<string, string | null>();
 
-  static async open(mirror: string | null, program = flotilla): Promise<LabServers> {
-    const servers = new LabServers(await openLab({ nodes: hosts.length, mirror, program }), program);
+  static async open(mirror: string | null, program = flotilla, diskMb?: number): Promise<LabServers> {
+    const servers = new LabServers(
+      await openLab({ nodes: hosts.length, mirror, program, diskMb }),
+      program,
+    );
     try {
       await servers.#machine('laptop').ok(['info']);
       for (const host of ['prod', 'staging'] as const) await buildPostgres(servers.#machine(host));
@@ -52,13 +55,29 @@ export class LabServers implements Servers {
 
   dirOn: Servers['dirOn'] = (host) => join(this.#machine(host).dir, 'home');
 
-  type: Servers['type'] = async ({ host, home, dir }, args, input) => {
+  type: Servers['type'] = async ({ host, home, dir }, args, input, crash) => {
     const options = { cwd: dir, input, timeoutMs };
-    const { code, stdout, stderr } = await (host === 'laptop'
-      ? this.#onLaptop(args, home, options)
-      : this.#machine(host).run(args, options));
+    const ran =
+      host === 'laptop' ? this.#onLaptop(args, home, options) : this.#machine(host).run(args, options);
+    if (crash !== undefined) await this.#crash(crash, ran);
+    const { code, stdout, stderr } = await ran;
     return { isOk: code === 0, output: stdout + stderr, stdout };
   };
+
+  freeBytes(host: Host): number {
+    const machine = this.#machine(host);
+    const { bavail, bsize } = statfsSync(machine.pathOnHost(join(machine.dir, 'root')));
+    return bavail * bsize;
+  }
+
+  async #crash({ host, afterMs, isPowerCut }: Crash, command: Promise<unknown>): Promise<void> {
+    const machine = this.#machine(host);
+    // A real command takes longer than a simulated one to reach the daemon.
+    await Promise.race([setTimeout(500 + afterMs), command]);
+    if (isPowerCut) await machine.powerOff().then(() => machine.powerOn());
+    else machine.signalDaemon('SIGKILL');
+    await machine.ok(['info']);
+  }
 
   call: Servers['call'] = (host, work) =>
     work(createClient(httpTransport({ socketPath: `${this.#runDir(host)}/flotilla.sock` })));

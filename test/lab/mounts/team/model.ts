@@ -11,8 +11,12 @@ export type Seen = {
   readonly rows: readonly string[] | string;
 };
 
-/** The README of the labs lists the five laws. */
-export type Breach = { readonly law: 1 | 2 | 3 | 4 | 5; readonly what: string; readonly detail: string };
+/** The README of the labs lists the laws. */
+export type Breach = {
+  readonly law: 1 | 2 | 3 | 4 | 5 | 6;
+  readonly what: string;
+  readonly detail: string;
+};
 
 type Backup = Pick<Model, 'candidates' | 'database' | 'rows' | 'keys' | 'password'>;
 
@@ -85,6 +89,13 @@ export class Model {
     this.candidates = this.#previous === undefined ? [...this.#history] : [this.#previous];
     this.forgetPrevious();
     this.apply();
+  }
+
+  /** Nobody knows whether an interrupted rollback has happened. */
+  forgetCode(): void {
+    this.candidates = [...this.#history];
+    this.keys = [...this.keys, this.storedKey];
+    this.forgetPrevious();
   }
 
   forgetPrevious(): void {

@@ -15,7 +15,8 @@ export async function playTeam(
 ): Promise<Verdict> {
   const play = async (names: Names) => playOnce(new TeamStory(await open(seed), seed, names), turns);
   const usual = await play(usualNames);
-  if (usual.fault !== null) return usual;
+  // A crash strikes at another point in each play, so two plays can't be compared.
+  if (usual.fault !== null || turns.some((one) => /^(?:kill|cut)-/.test(one))) return usual;
   const other = await play(otherNames);
   if (other.fault !== null) return { ...other, fault: `only with other names: ${other.fault}` };
   const differing = other.log.find((one, index) => one !== usual.log[index]);
@@ -59,7 +60,7 @@ async function playOnce(story: TeamStory, turns: readonly Turn[]): Promise<Verdi
 async function take(story: TeamStory, turn: Turn, log: string[]): Promise<void> {
   const [name, role] = turn.split('@');
   const [step, user] = [steps[name], story.cast[role]];
-  if (step.needs?.every((holds) => holds(user)) === false) return;
+  if (step.needs?.every((holds) => holds(user, story)) === false) return;
   log.push(turn);
   if (process.env['VERBOSE']) console.log(`== ${turn}`);
   story.isRefused = false;

@@ -3,12 +3,13 @@ import { pickerOf } from '../layout.ts';
 import { type Role, roles, type User } from './cast.ts';
 import * as database from './database-steps.ts';
 import * as everyday from './everyday-steps.ts';
+import * as mishap from './mishap-steps.ts';
 import type { TeamStory } from './story.ts';
 
 type Step = {
   readonly take: (story: TeamStory, user: User) => Promise<unknown>;
   /** Unless all of these hold, the step is left out. */
-  readonly needs?: readonly ((user: User) => boolean)[];
+  readonly needs?: readonly ((user: User, story: TeamStory) => boolean)[];
   /** The user has changed neither a file nor a setting. */
   readonly isUnchanged?: boolean;
   /** The user means an application that doesn't exist yet. */
@@ -22,7 +23,7 @@ const canApply = ({ app }: User): boolean => app.model.isApplyHarmless;
 const canDeploy = ({ app }: User): boolean => app.model.isDeployHarmless;
 const twice = { deploy: { replicas: 2 } };
 
-export const steps: Readonly<Record<string, Step>> = {
+const ordinary: Readonly<Record<string, Step>> = {
   deploy: { take: everyday.deploy, isUnchanged: true },
   apply: { take: everyday.apply, isUnchanged: true },
   edit: { take: (story, user) => everyday.deploy(story, user, { version: story.word('v') }) },
@@ -66,6 +67,25 @@ export const steps: Readonly<Record<string, Step>> = {
   restore: { take: database.restore, needs: [({ app }) => app.model.backup !== undefined] },
 };
 
+const hasFiles = (_: User, story: TeamStory): boolean => story.servers.freeBytes !== undefined;
+const crashes = [10, 50, 150, 300, 600, 1_000, 2_000, 4_000].flatMap((afterMs) =>
+  ['kill', 'cut'].map((verb): [string, Step] => [
+    `${verb}-${afterMs}`,
+    {
+      take: async (story) => (story.crash = { afterMs, isPowerCut: verb === 'cut' }),
+      isUnchanged: true,
+    },
+  ]),
+);
+
+export const steps: Readonly<Record<string, Step>> = {
+  ...ordinary,
+  junk: { take: mishap.leaveJunk, needs: [hasFiles, canDeploy] },
+  upload: { take: mishap.leaveUpload, needs: [hasFiles, canDeploy] },
+  'add-volume': { take: mishap.addVolume, needs: [canApply] },
+  ...Object.fromEntries(crashes),
+};
+
 /** A step and who takes it, as `edit@owner`. */
 export type Turn = `${string}@${Role}`;
 
@@ -78,7 +98,7 @@ export function plotOf(seed: number): Turn[] {
   const pick = pickerOf(seed);
   const [main, second] = [pick<Role>('owner', 'owner', 'admin', ...roles), pick(...roles)];
   const wayBack = pick('rollback', 'restore');
-  const kinds = [wayBack, 'edit', ...Array.from({ length: 4 }, () => pick(...Object.keys(steps)))];
+  const kinds = [wayBack, 'edit', ...Array.from({ length: 4 }, () => pick(...Object.keys(ordinary)))];
   return [
     `deploy@${second}`,
     `${wayBack === 'restore' ? 'backup' : 'edit'}@${main}`,
@@ -86,4 +106,26 @@ export function plotOf(seed: number): Turn[] {
     `${wayBack}@${main}`,
     `${pick('deploy', 'deploy', 'apply', 'hint')}@${main}`,
   ];
+}
+
+/** A story in which no row is at risk, and most commands meet a crash. */
+export function mishapsOf(seed: number): Turn[] {
+  const pick = pickerOf(seed);
+  const role = pick<Role>('owner', 'owner', 'admin', 'neighbour');
+  const kinds = [
+    'edit',
+    'edit-file',
+    'key',
+    'domain',
+    'override',
+    'add-volume',
+    'add-volume',
+    'junk',
+    'upload',
+  ];
+  const any = (): string => pick(...kinds, 'rollback', 'backup', 'restore', 'restore');
+  const names = Array.from({ length: 5 }, () => [pick(...crashes)[0], any()].slice(pick(0, 0, 0, 1)));
+  return ['deploy', 'backup', ...names.flat(), 'edit', 'rollback'].map(
+    (name): Turn => `${name}@${role}`,
+  );
 }

@@ -72,6 +72,7 @@ export function composeFileOf(code: Code, traits: Traits, names: Names): object 
     ...(traits.isWebBuilt ? { build: `./${names.web}` } : { image: 'busybox:latest' }),
     command: 'httpd -f -h /etc',
     expose: ['80'],
+    'x-keep-data': true,
     volumes: [`./${names.mountedFile}:/mounted:ro`],
     environment: {
       ...(!traits.isWebBuilt && { CODE: code.version }),

@@ -19,13 +19,23 @@ export type Running = {
   readonly files: string | null;
 };
 
+/** Kills the daemon of a server while a command runs, or cuts its power. The command then ends, too. */
+export type Crash = { readonly host: Host; readonly afterMs: number; readonly isPowerCut: boolean };
+
 /** The machines of a team, with real containers or simulated. `ssh://NAME.test` leads to a server. */
 export type Servers = {
   /** A directory for users' files, which this process and that machine see at the same path. */
   readonly dirOn: (host: Host) => string;
   readonly backupUrl: string;
-  /** Runs `flotilla` without a terminal. */
-  readonly type: (shell: Shell, args: readonly string[], input?: string) => Promise<Typed>;
+  /** Runs `flotilla` without a terminal. After a crash, it waits for the next daemon. */
+  readonly type: (
+    shell: Shell,
+    args: readonly string[],
+    input?: string,
+    crash?: Crash,
+  ) => Promise<Typed>;
+  /** Only real containers have files of their own, and only their servers have this function. */
+  readonly freeBytes?: (host: Host) => number;
   readonly call: <T>(host: Host, work: (client: Client<unknown>) => Promise<T>) => Promise<T>;
   readonly running: (host: Host) => Promise<Running[]>;
   readonly exec: (host: Host, id: string, argv: readonly string[]) => Promise<Outcome>;

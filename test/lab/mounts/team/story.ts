@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { getStatus } from '../../../../src/api/status.ts';
 import { type Application, castOf, type Role, type User } from './cast.ts';
 import { hintsIn } from './hints.ts';
 import type { Breach } from './model.ts';
 import { filesOf, type Names } from './project.ts';
-import { type Host, hosts, type Running, type Servers, type Typed } from './servers.ts';
+import { type Crash, type Host, hosts, type Running, type Servers, type Typed } from './servers.ts';
 import { visit } from './visit.ts';
 
 /** It ends the story. */
@@ -20,6 +21,9 @@ export class BrokenLaw extends Error {
 
 type Typing = { readonly isHarmless?: boolean; readonly input?: string };
 
+const changing =
+  /\b(?:deploy|up -d|rollback|env apply|domain add|volume add|override set|backup run|restore)\b/;
+
 /** What a team types, and the laws that hold meanwhile. */
 export class TeamStory {
   readonly servers: Servers;
@@ -30,6 +34,8 @@ export class TeamStory {
   isRefused = false;
   /** A user has gone on past a warning about a loss. That ends the story. */
   isLossAccepted = false;
+  /** It strikes the next command that changes containers or data. The user then repeats that command. */
+  crash: Omit<Crash, 'host'> | undefined;
   /** What each user's last command has suggested. */
   readonly hints: Map<User, string[][]> = new Map();
   /** The processes and the password of each application after the last step. */
@@ -73,6 +79,11 @@ export class TeamStory {
 
   /** Law 5. Errors: BrokenLaw. */
   async typeExactly(user: User, args: readonly string[], typing: Typing = {}): Promise<Typed> {
+    if (this.crash !== undefined && changing.test(args.join(' '))) {
+      await this.#interrupt(user, args, this.crash);
+      // The first rollback may have happened, and may have left no older code.
+      if (args.includes('rollback')) return this.typeExactly(user, args, { isHarmless: false });
+    }
     const processes = async () => processesOf(await this.servers.running(user.app.host));
     const before = typing.isHarmless === false ? await processes() : undefined;
     const typed = await this.servers.type(user.shell, args, typing.input);
@@ -84,6 +95,55 @@ export class TeamStory {
     const what =
       before === undefined ? 'a harmless command has failed' : 'a refusal has changed containers';
     throw new BrokenLaw({ law: 5, what, detail: args.join(' ') });
+  }
+
+  /** Runs a script in the web server's container. Returns its output; null in the simulation. */
+  async inWeb({ host, name, names }: Application, script: string): Promise<string | null> {
+    if (this.servers.freeBytes === undefined) return null;
+    const web = (await this.servers.running(host)).find(
+      (one) => one.application === name && one.service === names.web,
+    );
+    const { isOk, output } = await this.servers.exec(host, web.id, ['sh', '-c', script]);
+    if (!isOk) throw new Error(`${script}: ${output}`);
+    return output.trim();
+  }
+
+  /** Law 6: after a crash, each application serves its rows again without a command. Errors: BrokenLaw. */
+  async #interrupt(user: User, args: readonly string[], crash: Omit<Crash, 'host'>): Promise<void> {
+    const { host } = user.app;
+    this.crash = undefined;
+    const { output } = await this.servers.type(user.shell, args, undefined, { ...crash, host });
+    this.transcript = `$ flotilla ${args.join(' ')} # ${JSON.stringify(crash)}\n${output}`.trim();
+    if (process.env['VERBOSE']) console.log(this.transcript);
+    const apps = new Set(Object.values(this.cast).map((one) => one.app));
+    for (const app of [...apps].filter((one) => one.host === host && one.model.isDeployed)) {
+      const isMeant = app === user.app;
+      const restored = isMeant && args.includes('restore') ? [app.model.backup.rows] : [];
+      const { rows, running } = await this.#whenServing(app);
+      if (![app.model.rows, ...restored].some((one) => one.toSorted().join() === rows.toSorted().join()))
+        throw new BrokenLaw({ law: 6, what: 'other rows after a crash', detail: rows.join(' ') });
+      if (crash.isPowerCut) this.#last.get(app).processes = processesOf(running);
+    }
+    if (args.includes('rollback')) user.app.model.forgetCode();
+  }
+
+  /** Waits until an application serves, and nothing is left of the interrupted command. */
+  async #whenServing(app: Application): Promise<{ rows: readonly string[]; running: Running[] }> {
+    for (let seconds = 0; ; seconds += 1) {
+      await this.servers.wait(1_000);
+      const status = await this.servers.call(app.host, (client) =>
+        client.call(getStatus, { project: app.name }),
+      );
+      const running = (await this.servers.running(app.host)).filter(
+        (one) => one.application === app.name,
+      );
+      const seen = await visit(this.servers, app, { running });
+      const isBusy =
+        status.waits !== undefined || status.problems.some((one) => one.kind === 'restore-unfinished');
+      if (seen !== null && typeof seen.rows !== 'string' && !isBusy) return { rows: seen.rows, running };
+      const detail = `${app.name}: ${seen?.rows} ${JSON.stringify([status.problems, status.waits])}`;
+      if (seconds === 120) throw new BrokenLaw({ law: 6, what: 'it stays down after a crash', detail });
+    }
   }
 
   /** Laws 1 to 4. Each application then gets another row. `meant`: null for none of them. Errors: BrokenLaw. */

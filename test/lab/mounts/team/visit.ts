@@ -11,19 +11,23 @@ export function insertion(row: string): string {
 }
 
 /**
- * Reads the rows with the address and the password that the web server has, and then adds `row`.
+ * Reads the rows with the address and the password that the web server has, and then adds any `row`.
  * `running`: the application's containers. null: it has no web server.
  */
 export async function visit(
   servers: Servers,
   { name, host, names }: Application,
-  { running, row }: { readonly running: readonly Running[]; readonly row: string },
+  { running, row }: { readonly running: readonly Running[]; readonly row?: string },
 ): Promise<Seen | null> {
   const [web, db] = [names.web, names.db].map((wanted) => running.find((one) => one.service === wanted));
   const shown = web && (await servers.exec(host, web.id, ['sh', '-c', showScript]));
   if (shown?.isOk !== true) return null;
   const [version, key, url, mounted] = shown.output.trim().split(' ');
-  const statements = [table, 'select item from orders', insertion(row)].flatMap((one) => ['-c', one]);
+  const statements = [
+    table,
+    'select item from orders',
+    ...(row === undefined ? [] : [insertion(row)]),
+  ].flatMap((one) => ['-c', one]);
   const answer =
     db === undefined || url === ''
       ? { isOk: false, output: 'it has no database' }

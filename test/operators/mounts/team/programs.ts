@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs
 import { dirname } from 'node:path';
 import { isWithin } from '../../../../src/base/absolute-path.ts';
 import type { Containers, ExecSession } from '../../../../src/engine/engine.ts';
+import { described } from '../../../../src/engine/own-data.ts';
 import type { ContainerMount } from '../../../../src/model/container-spec.ts';
 import { showScript } from '../../../lab/mounts/team/visit.ts';
 import type { Machine } from '../../machine.ts';
@@ -25,6 +26,14 @@ export class Programs {
     machine.exec = this.#exec;
     const { volumes } = machine.engine;
     const { rename, remove } = volumes;
+    // A container has files at each path that is to become a volume, and their copy takes time.
+    Object.assign(machine.engine, {
+      ownData: async (id: string, named: readonly string[] = []) =>
+        named.map((path) =>
+          described(machine.engine.containers.get(id), { path, form: 'directory', files: [] }),
+        ),
+      saveOwnData: (_id: string, wanted) => machine.process.clock.sleep(wanted === null ? 1 : 500),
+    });
     Object.assign(volumes, {
       isEmpty: async (volumeName: string) => sizeOf(this.#pathOf({ volumeName })).fileCount === 0,
       isUnchangedSince: async (data, sinceMs: number) =>

@@ -3,13 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
+import type { Dispatch } from '../../../../src/actions/dispatch.ts';
 import { createClient } from '../../../../src/api/client.ts';
 import { derived } from '../../../../src/base/derived.ts';
 import { run } from '../../../../src/cli/run.ts';
 import { isUp } from '../../../../src/model/container.ts';
 import { nativeRoutes } from '../../../../src/server/native-routes.ts';
 import type { HttpTransport } from '../../../../src/wire/http-client.ts';
-import { type Host, hosts, type Servers } from '../../../lab/mounts/team/servers.ts';
+import { type Crash, type Host, hosts, type Servers } from '../../../lab/mounts/team/servers.ts';
 import { Cluster } from '../../cluster.ts';
 import { machinesByName } from '../../directories.ts';
 import { emptyRepository } from '../../fake-restic.ts';
@@ -24,15 +25,15 @@ import { Programs } from './programs.ts';
 import { terminal } from './terminal.ts';
 
 const waitMsMax = 600_000;
-const routesOf = derived((machine: Machine) =>
-  nativeRoutes(dispatchOn(machine), { via: 'socket', nodeId: machine.nodeId }),
+const routesOf = derived((dispatch: Dispatch) =>
+  nativeRoutes(dispatch, { via: 'socket', nodeId: dispatch.context.nodeId }),
 );
 
 /** The machines of a team in the simulator. A command runs in this process, with the variables of its shell. */
 export class SimulatedServers implements Servers {
   readonly backupUrl = 'rest:https://backups.test';
   readonly #world: WorldWithDisks;
-  readonly #hosts = new Map<string, { machine: Machine; programs: Programs }>();
+  readonly #hosts = new Map<string, { machine: Machine; programs: Programs; cluster: Cluster }>();
 
   static async open(seed: number): Promise<SimulatedServers> {
     emptyRepository();
@@ -57,17 +58,19 @@ export class SimulatedServers implements Servers {
       });
       const machine = cluster.newMachine();
       mkdirSync(pathOn(machine.name, '/'), { recursive: true });
-      this.#hosts.set(host, { machine, programs: new Programs(machine) });
+      this.#hosts.set(host, { machine, programs: new Programs(machine), cluster });
       hostPaths.run(machine.binds, () => cluster.begin(machine));
     }
   }
 
   dirOn: Servers['dirOn'] = (host) => pathOn(this.#hosts.get(host).machine.name, '/home');
 
-  type: Servers['type'] = async ({ host, home, dir }, args, input = '') => {
+  type: Servers['type'] = async ({ host, home, dir }, args, input = '', crash) => {
     const [env, cwd] = [process.env, process.cwd()];
     const printed = { output: '', stdout: '' };
     terminal.commandCount += 1;
+    // A command that a crash has ended never removes its own.
+    for (const name of ['SIGINT', 'SIGTERM']) process.removeAllListeners(name);
     terminal.print = (fd, text) => {
       printed.output += text;
       if (fd === 1) printed.stdout += text;
@@ -81,10 +84,13 @@ export class SimulatedServers implements Servers {
     process.chdir(dir);
     Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]) });
     try {
-      const code = await this.#complete(host, (connect) => {
+      const crashMs = this.#world.nowMs + (crash?.afterMs ?? Infinity);
+      const work = (connect: typeof terminal.connect) => {
         terminal.connect = connect;
         return run(args);
-      });
+      };
+      const code = await this.#complete(host, work, crashMs);
+      if (crash !== undefined) await this.#crash(crash);
       return { isOk: code === 0, ...printed };
     } catch (error) {
       throw new Error(`${error.message}\n$ flotilla ${args.join(' ')}\n${printed.output}`, {
@@ -127,8 +133,21 @@ export class SimulatedServers implements Servers {
     rmSync(disks.dir, { recursive: true });
   }
 
-  /** Time only passes while the work waits for a daemon. */
-  async #complete<T>(host: Host, work: (connect: typeof terminal.connect) => Promise<T>): Promise<T> {
+  async #crash({ host, isPowerCut }: Crash): Promise<void> {
+    const { machine, cluster } = this.#hosts.get(host);
+    hostPaths.run(machine.binds, () => {
+      if (isPowerCut) machine.cutPower();
+      cluster.restart(machine);
+    });
+    await this.#world.pass(waitMsMax, () => cluster.leader !== null);
+  }
+
+  /** Time only passes while the work waits for a daemon. At `crashMs`, the work is left as it is. */
+  async #complete<T>(
+    host: Host,
+    work: (connect: typeof terminal.connect) => Promise<T>,
+    crashMs = Infinity,
+  ): Promise<T> {
     const world = this.#world;
     const calls = { openCount: 0, ended: new AbortController() };
     const connect = (name: string = host) =>
@@ -136,10 +155,11 @@ export class SimulatedServers implements Servers {
     const result = hostPaths.run(this.#hosts.get(host).machine.binds, () => work(connect));
     void Promise.allSettled([result]).then(() => calls.ended.abort());
     const { signal } = calls.ended;
-    const untilMs = world.nowMs + waitMsMax;
+    const untilMs = Math.min(world.nowMs + waitMsMax, crashMs);
     while (!signal.aborted && world.failure === null && world.nowMs < untilMs)
       if (calls.openCount === 0) await setTimeout(1);
       else await world.pass(untilMs - world.nowMs, () => signal.aborted || calls.openCount === 0);
+    if (!signal.aborted && world.failure === null && world.nowMs >= crashMs) return undefined;
     if (!signal.aborted || world.failure !== null) throw new Error(world.failure?.message ?? 'it hangs');
     return result;
   }
@@ -151,7 +171,7 @@ function transportTo(
 ): HttpTransport {
   const { process, binds } = machine;
   const server = {
-    routes: routesOf(machine),
+    routes: routesOf(dispatchOn(machine)),
     log: dispatchOn(machine).context.log,
     connect: () => process.connect(process),
     onEnd: () => void (calls.openCount -= 1),
