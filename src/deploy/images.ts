@@ -50,14 +50,14 @@ export async function isToBuild(
   if (policy === 'build') return true;
   const mayPull = (service.image ?? '') !== '' && policy !== 'never';
   const isRenewed = mayPull && policy === 'always';
-  if (!isRenewed && (await isHere(image, access))) return false;
+  if (!isRenewed && (await imageOnServer(image, access)) !== null) return false;
   if (
     mayPull &&
     (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access))
   )
     return false;
   if (mayBuild) return true;
-  if (isRenewed && (await isHere(image, access))) return false;
+  if (isRenewed && (await imageOnServer(image, access)) !== null) return false;
   throw new AppError({
     code: 'CLI_IMAGE_MISSING',
     message: `the image ${image} is not on this machine, and --no-build prevents building it`,
@@ -105,11 +105,14 @@ export async function* pushWithLogin(
 
 type ServerImage = { readonly Id: string; readonly RepoDigests: readonly string[] };
 
-export async function imageOnServer(name: string, { client }: Access): Promise<ServerImage | null> {
+export async function imageOnServer(
+  name: string,
+  { client, signal }: Access,
+): Promise<ServerImage | null> {
   try {
-    return await client.call(inspectImage, { name });
+    return await client.call(inspectImage, { name }, signal);
   } catch (error) {
-    if (isAppError(error)) return null;
+    if (isAppError(error, 'DAEMON_IMAGE_NOT_FOUND')) return null;
     throw error;
   }
 }
@@ -117,16 +120,6 @@ export async function imageOnServer(name: string, { client }: Access): Promise<S
 /** Whether an image was built or loaded on the server, so that no registry has to know it. */
 export function isOnlyOnServer(tag: string, image: ServerImage | null): boolean {
   return image !== null && !image.RepoDigests.some((one) => repositoryOf(one) === repositoryOf(tag));
-}
-
-async function isHere(name: string, { client, signal }: Access): Promise<boolean> {
-  try {
-    await client.call(inspectImage, { name }, signal);
-    return true;
-  } catch (error) {
-    if (isAppError(error, 'DAEMON_IMAGE_NOT_FOUND')) return false;
-    throw error;
-  }
 }
 
 /** NOTE: an image that no registry has is built, so the error is not reported. */

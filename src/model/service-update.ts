@@ -51,6 +51,10 @@ export type CanaryTrial = {
 
 export type UpdateVersion = { readonly specHash: string; readonly forceCount: number };
 
+export function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
+  return a.specHash === b.specHash && a.forceCount === b.forceCount;
+}
+
 export type UpdateFailure = {
   readonly slot: number;
   readonly containerName: string;

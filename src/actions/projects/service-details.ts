@@ -1,3 +1,4 @@
+import { isSameVersion } from '../../model/service-update.ts';
 import {
   deleteService,
   describeServices,
@@ -136,14 +137,14 @@ function definitionOf(queries: Queries, version: FormerVersion | ServiceObject):
 
 /** A task, and those that had its slot before. */
 function tasksOf(queries: Queries, service: ServiceObject, task: TaskObject): TaskDetails[] {
-  const { version, createdMs, updatedMs, specHash, forceCount, status } = task;
+  const { version, createdMs, updatedMs, specHash, status } = task;
   const present: TaskDetails = {
     summary: taskSummary(queries, task),
     version,
     createdMs,
     updatedMs,
     ...(specHash === service.specHash ? {} : { specHash }),
-    isCurrent: specHash === service.specHash && forceCount === service.forceCount,
+    isCurrent: isSameVersion(task, service),
     isReady: status.health === 'none' || status.health === 'healthy',
     isLost: isNodeDown(queries, task),
     addresses: task.attachments.map(({ networkId, ip, ip6 }) => ({ networkId, ip, ip6 })),

@@ -1,3 +1,4 @@
+import { isSameVersion } from '../../model/service-update.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { cidrOverlaps, parseCidr } from '../../base/cidr.ts';
 import { sha256Hex } from '../../base/sha256.ts';
@@ -133,9 +134,7 @@ function adoptTask(view: View, task: TaskObject): Change[] {
   const isDoubted = (one: TaskObject): boolean =>
     get(view, 'node', one.nodeId ?? '')?.isAwaited === true;
   const inSlot = tasksOfService(view, task.serviceId).filter(
-    (one) =>
-      one.slot === task.slot &&
-      (isDoubted(one) || (one.specHash === task.specHash && one.forceCount === task.forceCount)),
+    (one) => one.slot === task.slot && (isDoubted(one) || isSameVersion(one, task)),
   );
   const atAddress = task.attachments.flatMap(({ networkId, ip }) =>
     tasksOnNetwork(view, networkId).filter((one) =>

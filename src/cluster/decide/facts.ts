@@ -3,7 +3,7 @@ import { derived } from '../../base/derived.ts';
 import { graphOf, type Edge, type Graph } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
-import type { UpdateVersion } from '../../model/service-update.ts';
+import { isSameVersion, type UpdateVersion } from '../../model/service-update.ts';
 import type { Service } from '../../model/project.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
@@ -50,8 +50,7 @@ export function isCurrent(
   task: TaskObject,
   service: Pick<ServiceObject, 'specHash' | 'forceCount' | 'update' | 'spared'>,
 ): boolean {
-  const { specHash, forceCount } = versionInSlot(service, task.slot);
-  return task.specHash === specHash && task.forceCount === forceCount;
+  return isSameVersion(task, versionInSlot(service, task.slot));
 }
 
 export function versionInSlot(
@@ -61,8 +60,7 @@ export function versionInSlot(
   const { update, spared } = service;
   const earlier = spared?.specHash === service.specHash ? spared.slots[slot] : undefined;
   if (earlier !== undefined) return earlier;
-  const isPresent =
-    update?.to.specHash === service.specHash && update.to.forceCount === service.forceCount;
+  const isPresent = update != null && isSameVersion(update.to, service);
   const failure = isPresent ? update.failures.find((one) => one.slot === slot) : undefined;
   return failure?.from ?? { specHash: service.specHash, forceCount: service.forceCount };
 }

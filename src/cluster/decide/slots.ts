@@ -1,6 +1,6 @@
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import type { UpdateVersion } from '../../model/service-update.ts';
+import { isSameVersion, type UpdateVersion } from '../../model/service-update.ts';
 import { moveOf } from '../../model/task-move.ts';
 import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
@@ -9,7 +9,7 @@ import { freshStatus, isCurrent, isLeaving, type ProjectGraph, versionInSlot } f
 import { isMovedForCrashes } from './failures.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
-import { isSameVersion, type Slot } from './update.ts';
+import type { Slot } from './update.ts';
 import { awaitsOtherService } from './updates/passing-ports.ts';
 import { restartOf } from './updates/restarts.ts';
 import { dependenciesHold, verdictOfRestart } from './verdict.ts';

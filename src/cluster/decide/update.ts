@@ -1,6 +1,6 @@
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import type { ServiceUpdate, UpdateVersion } from '../../model/service-update.ts';
+import { isSameVersion, type ServiceUpdate, type UpdateVersion } from '../../model/service-update.ts';
 import {
   beginTrial,
   isOnTrial,
@@ -214,10 +214,6 @@ function resumed({
   ...update
 }: ServiceUpdate): ServiceUpdate {
   return { ...update, state: 'updating', endedMs: null, message: null };
-}
-
-export function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
-  return a.specHash === b.specHash && a.forceCount === b.forceCount;
 }
 
 function begin(

@@ -26,8 +26,17 @@ export function isJobRun({ spec, run }: Pick<ServiceObject, 'spec' | 'run'>): bo
 /** The label with the name of the stack, which `stack deploy` gives to everything that it creates. */
 export const stackLabel = 'com.docker.stack.namespace';
 
+/** Whether the service or the volume with these labels belongs to a stack. */
+export function hasStackLabel({
+  labels,
+}: {
+  readonly labels?: Readonly<Record<string, unknown>> | undefined;
+}): boolean {
+  return labels?.[stackLabel] !== undefined;
+}
+
 export function isOfStack({ deploy }: Pick<Service, 'deploy'>): boolean {
-  return deploy?.labels?.[stackLabel] !== undefined;
+  return deploy !== undefined && hasStackLabel(deploy);
 }
 
 /** Hints for it name `compose`, and not `service`. `service create` makes an application without a directory. */

@@ -1,3 +1,4 @@
+import { stackLabel } from '../../model/services/service-kinds.ts';
 import { compareText } from '../../base/compare-text.ts';
 import {
   isRecord,
@@ -34,8 +35,6 @@ export type DockerContainer = {
     readonly isWritable: boolean;
   })[];
 };
-
-const stackLabel = 'com.docker.stack.namespace';
 
 /** Everything that has a container, also a stopped one, sorted by name. */
 export async function listApplications(

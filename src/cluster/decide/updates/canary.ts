@@ -1,6 +1,6 @@
 import { canaryOf, canaryText } from '../../../model/services/canary.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import type { CanaryTrial, ServiceUpdate } from '../../../model/service-update.ts';
+import { isSameVersion, type CanaryTrial, type ServiceUpdate } from '../../../model/service-update.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { isAlive } from '../../state/node-use.ts';
@@ -32,11 +32,12 @@ export function beginTrial(
 }
 
 /** Whether the current version has yet to pass its trial. */
-export function isUnproven({ update, specHash, forceCount }: ServiceObject): boolean {
+export function isUnproven(service: ServiceObject): boolean {
+  const { update } = service;
   if (update?.canary === undefined || update.state.startsWith('rollback')) return false;
   const { canary, to } = update;
   const isOpen = canary.state === 'testing' || canary.state === 'rejected';
-  return isOpen && to.specHash === specHash && to.forceCount === forceCount;
+  return isOpen && isSameVersion(to, service);
 }
 
 /** Whether its requests have to be counted. */

@@ -1,3 +1,4 @@
+import { isSameVersion } from '../../../model/service-update.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isLeaving } from '../facts.ts';
@@ -8,11 +9,11 @@ import { isLeaving } from '../facts.ts';
  * may start; null if it has to wait.
  */
 export function preStartTurns(
-  { spec, specHash, forceCount }: ServiceObject,
+  service: ServiceObject,
   tasks: readonly TaskObject[],
 ): (task: TaskObject) => TaskObject | null {
-  if ((spec.pre_start ?? []).every((one) => one.per_replica === true)) return (task) => task;
-  const current = tasks.filter((one) => one.specHash === specHash && one.forceCount === forceCount);
+  if ((service.spec.pre_start ?? []).every((one) => one.per_replica === true)) return (task) => task;
+  const current = tasks.filter((one) => isSameVersion(one, service));
   if (current.some((one) => one.status.startedMs !== null)) return (task) => task;
   let firstId = current.find((one) => one.isFirstOfVersion === true && !isLeaving(one))?.id;
   return (task) => {

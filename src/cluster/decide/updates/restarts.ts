@@ -1,8 +1,8 @@
+import { isSameVersion } from '../../../model/service-update.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isCurrent, isLeaving, isWantedSlot, type ProjectGraph } from '../facts.ts';
 import { heirOf } from '../locations/handover.ts';
-import { isSameVersion } from '../update.ts';
 import { versionOf } from '../versions.ts';
 
 /*
