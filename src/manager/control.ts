@@ -56,7 +56,9 @@ import {
 import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
 import type { DeploymentFacts } from '../model/data/harm-facts.ts';
 import type { InformedDeployment, PreparedDeployment } from '../model/deployment.ts';
-import { isOfStack, stackLabel } from '../model/services/service-kinds.ts';
+import { isServedFormer } from '../cluster/decide/updates/restarts.ts';
+import { withSlotsHeld } from '../cluster/decide/updates/waiting-update.ts';
+import { hasStackLabel, isOfStack } from '../model/services/service-kinds.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
 import type { ChangeEvent, Goal } from '../model/progress.ts';
@@ -383,7 +385,7 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
   const areAllKept =
     options.services.length > 0 ||
     servicesOfProject(view, options.projectName).some((one) => isOfStack(one.spec)) ||
-    volumesOfProject(view, options.projectName).some((one) => stackLabel in one.labels);
+    volumesOfProject(view, options.projectName).some(hasStackLabel);
   const kept = [
     ...volumesSetAside(view, changes, ids, areAllKept ? canBeSetAside : isToSetAside),
     ...anonymous,
@@ -466,9 +468,13 @@ export function decideRemoveTask(
     service?.run !== undefined ||
     (service?.desired === 'stopped' &&
       tasksOfService(view, service.id).every((one) => one.id === taskId));
-  return service !== undefined && isLast
-    ? [removal, patch<'service'>(service, { desired: 'removed' })]
-    : [removal, ...resultOf(view, task, idGenerator)];
+  if (service === undefined) return [removal, ...resultOf(view, task, idGenerator)];
+  if (isLast) return [removal, patch<'service'>(service, { desired: 'removed' })];
+  // If the new version can't start, the successor gets the version that has served.
+  const isHeld = service.desired === 'running' && isServedFormer(service, task);
+  const update = withSlotsHeld(view, service, isHeld ? [task] : []);
+  const holding = update === null ? [] : [patch<'service'>(service, { update })];
+  return [removal, ...holding, ...resultOf(view, task, idGenerator)];
 }
 
 function withServices(changes: readonly Change[]): Decision {

@@ -315,6 +315,22 @@ test('`start` is refused while another application has the port', () => {
   expect(start).toThrow('port 81/tcp is published by live-web-1');
 });
 
+test.for(['a', 'z'])(
+  'after a reboot, a stopped application leaves its port to %s, which has served',
+  (name) => {
+    const ports = [{ target: 80, published: '81' }];
+    const web = (image) => ({ web: service({ image, restart: 'always', ...networks, ports }) });
+    const world = worldWith();
+    up(world, web('old'));
+    command(world, (view) => decideStop(view, scope()));
+    up(world, web('live'), name);
+    world.reboot();
+    world.settle();
+    expect(serving(world)).toBe('live@:81');
+    expect(world.task('shop-web-1').desired).toBe('stopped');
+  },
+);
+
 test('a container leaves a node that has lost the label which it needs', () => {
   const world = worldWith({}, 2);
   const label = (nodeId, labels) =>

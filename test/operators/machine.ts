@@ -51,6 +51,8 @@ export class Machine {
   readonly outage: Outage = { inUntilMs: 0, outUntilMs: 0 };
   /** Replaces the commands of fake-exec.ts. */
   exec?: Engine['containers']['exec'];
+  /** Decides what a container does, instead of its image. One that `sickens` never becomes healthy. */
+  behaviourOf?: (containerId: string) => string;
   bootCount = 1;
   /** Its kernel answers the pings of other nodes, from the first daemon of a boot on. */
   hasTunnels = false;
@@ -206,7 +208,7 @@ export class Machine {
     const { engine } = this;
     const later = (ms: number, run: () => void): void =>
       void this.#world.scheduler.after(ms, () => engine.containers.get(id)?.pid === pid && run());
-    const { behaviour } = labels;
+    const behaviour = this.behaviourOf?.(id) ?? labels['behaviour'];
     if (behaviour === 'crashes') return later(150, () => engine.exit(id, 1));
     if (behaviour === 'crashes-late') return later(2_500, () => engine.exit(id, 1));
     if (behaviour === 'finishes')
@@ -216,6 +218,7 @@ export class Machine {
         engine.exit(id, 0);
       });
     if (health === 'none') return;
+    if (behaviour === 'sickens') return later(1_000, () => engine.setHealth(id, 'unhealthy'));
     if (behaviour === 'migrates') later(1_000, () => engine.setHealth(id, 'unhealthy'));
     later(behaviour === 'migrates' ? 4_000 : 200, () => engine.setHealth(id, 'healthy'));
   }

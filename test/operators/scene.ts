@@ -44,12 +44,12 @@ export async function scene(...roles: ('manager' | 'worker')[]) {
   };
   for (const role of roles) await join(role);
   /** The outcome, followed by the output. */
-  const attempt = async (line: string, machine = machines[0]): Promise<string> => {
+  const attempt = async (line: string, machine = machines[0], cwd = '/srv/a'): Promise<string> => {
     const [lines, from] = [[], world.trace.length];
     const onLine = (text: string): void => void lines.push(text);
     const outcome = await runCommand(cluster, {
       machine,
-      cwd: '/srv/a',
+      cwd,
       line: line.replace(/^compose /, 'compose -f compose.yaml '),
       msMax: 200_000,
       onLine,
@@ -60,8 +60,8 @@ export async function scene(...roles: ('manager' | 'worker')[]) {
       .filter((one) => !one.isDetail && /[A-Z]_[A-Z]/.test(one.text));
     return [outcome, ...lines, ...errors.map((one) => one.text)].join('\n');
   };
-  const run = async (line: string, machine?: Machine): Promise<string> => {
-    const text = await attempt(line, machine);
+  const run = async (line: string, machine?: Machine, cwd?: string): Promise<string> => {
+    const text = await attempt(line, machine, cwd);
     expect(text).toMatch(/^ok/);
     return text.slice(3);
   };

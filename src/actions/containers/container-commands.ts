@@ -187,12 +187,6 @@ async function kill(
   if (isUp(container) && number === sigkill) {
     context.eventLog.expectKill(id);
     if (task === null) return stop(context, { ...container, how: { graceMs: 0 } }, caller);
-    const service = context.queries.get('service', task.serviceId);
-    // A successor would have the new version, which may be unable to start. So this container starts again.
-    if (service !== null && isServedFormer(service, task)) {
-      const how = { action: 'restart', stopGraceMs: 0, stopSignal: null } as const;
-      return void (await context.control.changeReplica({ containerId: id, ...how }));
-    }
     await context.control.removeTask(task.id, { volumes: false, stopGraceMs: 0 });
     return waitForRemoval({
       ...context,
@@ -272,7 +266,7 @@ type Command = Pick<KnownContainer, 'id' | 'name'> & {
 
 const goals = { start: 'started', stop: 'stopped', restart: 'restarted' } as const;
 
-/** `changeService`: the command for a service that has no other container. */
+/** `changeService`: the command for a service that has no other container, not even a waiting successor. */
 async function reach(
   context: ManagerContext,
   caller: Caller,
@@ -290,7 +284,7 @@ async function reach(
   const { projectName, replicas } = service;
   if (action !== 'stop') await admitStart(context, caller, { projectName, services: [service.name] });
   const change = async (): Promise<ControlResponse> =>
-    replicas <= 1
+    replicas <= 1 && (action === 'stop' || !isServedFormer(service, task))
       ? await changeService({ projectName, services: [service.name] })
       : {
           ...(await context.control.changeReplica({ containerId: id, action, ...options })),

@@ -1,6 +1,6 @@
 import { downProject } from '../../api/projects.ts';
 import { listServices } from '../../api/services.ts';
-import { stackLabel } from '../../model/services/service-kinds.ts';
+import { hasStackLabel } from '../../model/services/service-kinds.ts';
 import { orNull } from '../application/or-null.ts';
 import type { CliContext } from '../context.ts';
 import { pauseBefore } from '../pause.ts';
@@ -25,6 +25,10 @@ export async function down(
   // A named service may be one of an inactive profile, whose volumes count as unused.
   const read = isWhole ? flags : { ...flags, allResources: true };
   const project = await removedProjectOf(context, read, { withVolumes: withVolumes && isWhole });
+  // An error in the files could hide that a volume is external.
+  const isUnsure = withVolumes && project.resources === null && project.serviceNames !== null;
+  if (isUnsure)
+    await context.err.write('warning: named volumes stay, because the compose file has errors\n');
   const client = await context.daemon();
   if (client.machine !== undefined && options['volumes'] === true && flags.dryRun !== true) {
     const { confirmMachine } = await import('../remote/forgotten-context.ts');
@@ -38,6 +42,7 @@ export async function down(
     graceMs: secondsFlag('--timeout', options['timeout']),
     knownServices: project.serviceNames,
     ...ownResources(project, { services, withVolumes, withImages: rmi === 'all' }),
+    ...(isUnsure ? { knownVolumes: [] } : {}),
     ...dryRunOf(flags),
   };
   const remove = (body: typeof selection & { readonly rmi: typeof rmi }): Promise<void> => {
@@ -61,7 +66,7 @@ export async function down(
 async function pauseForStack(context: CliContext, project: string): Promise<void> {
   if (!context.err.isTty) return;
   const services = await (await context.daemon()).call(listServices, { project }).catch(orNull);
-  if (services?.some(({ labels = {} }) => stackLabel in labels) !== true) return;
+  if (services?.some(hasStackLabel) !== true) return;
   await context.err.write(`${project} is a stack, and this command removes services of it.\n`);
   await pauseBefore(context, 'The removal');
 }

@@ -69,7 +69,8 @@ export function parseUpOptions(
     build: typeof options['build'] === 'boolean' ? options['build'] : null,
     hasBuildProgress: options['quietBuild'] !== true,
     hasPullProgress: options['quietPull'] !== true,
-    hasOrphanWarnings: flags.areOrphansIgnored !== true,
+    // A stack is often deployed from several files, one at a time.
+    hasOrphanWarnings: flags.areOrphansIgnored !== true && flags.stack === undefined,
     mode,
     attach:
       mode !== 'change' || isCreate || isWaiting || options['detach'] === true

@@ -99,7 +99,9 @@ function startOne(view: View, service: ServiceObject, options: StartOptions): Ch
       withClaims(view, { service, task }, options.takenPorts),
     ),
   );
-  const isAsItWas = woken.length === 0 || options.isAlone !== true;
+  // A container may still wait for the dependencies of an earlier command.
+  const isWaiting = tasks.some((task) => task.desired === 'prepared');
+  const isAsItWas = !isWaiting && (woken.length === 0 || options.isAlone !== true);
   if (service.desired === 'running' && isAsItWas && service.failedDependency == null) return woken;
   const started = asStarted(service, options.isAlone === true ? options.services : null);
   return [patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...started }), ...woken];

@@ -12,6 +12,7 @@ import { counted } from '../../base/units.ts';
 import { isAlive } from '../state/node-use.ts';
 import { isOutOfReach } from './relocate.ts';
 import { lenderOf } from './updates/lent-routes.ts';
+import { mayRestartFormer } from './updates/restarts.ts';
 import { updateError } from './updates/update-text.ts';
 import { isHalted, presentUpdate } from './update.ts';
 import { dependencyError, skippedDependencies, verdictOf } from './verdict.ts';
@@ -185,7 +186,11 @@ function judgeReplica(
   ofSlot: readonly TaskObject[],
   goal: Exclude<Goal, 'removed'>,
 ): ReturnType<typeof judgeService> {
-  const tasks = ofSlot.filter((one) => !isLeaving(one));
+  const staying = ofSlot.filter((one) => !isLeaving(one));
+  // The command is about the container that exists, and not about a successor that can't start.
+  const project = projectGraph(view, service.projectName);
+  const formers = staying.filter((one) => mayRestartFormer(project, service, one));
+  const tasks = formers.length > 0 ? formers : staying;
   const failures = tasks.flatMap((task): Failure[] => {
     if (goal === 'stopped') return [];
     const message = `another command has stopped container ${task.containerName} in the meantime`;

@@ -16,7 +16,7 @@ import { leave, removal, restart, stop } from './stops.ts';
 import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
 import { isServedFormer, restartOf } from './updates/restarts.ts';
-import { reasonOfWait } from './updates/waiting-update.ts';
+import { withSlotsHeld } from './updates/waiting-update.ts';
 import { respectDependencies } from './wake.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 import { lostSlots } from './members/deferred-slots.ts';
@@ -179,30 +179,19 @@ function holdDependents(
 
 /**
  * A paused update doesn't reach the remaining slots. If a container there has to move to another node or to start
- * again, its slot stays with its version, like one where the update failed; null if there is none. An update whose new
- * containers can't start is paused for such a move. Nothing is held back if the new version has opened the data.
+ * again, its slot stays with its version; null if there is none.
  */
 function heldBack(
   { view, service }: ServiceContext,
   slots: readonly FilledSlot[],
 ): ServiceUpdate | null {
-  const update = presentUpdate(service);
-  if (update === null || service.previous?.isSuperseded === true) return null;
+  if (presentUpdate(service) === null) return null;
   const isDue = (task: TaskObject): boolean =>
     isServing(task)
       ? isToMove(view, service, task)
       : isPaused(service) && task.desired !== 'running' && isServedFormer(service, task);
-  const held = slots.flatMap(({ slot, hasFailed, isMoving, outdated }) => {
-    const due = hasFailed || isMoving ? undefined : outdated.find(isDue);
-    if (due === undefined) return [];
-    const { containerName, specHash, forceCount } = due;
-    return [{ slot, containerName, reason: 'was not replaced', from: { specHash, forceCount } }];
-  });
-  if (held.length === 0) return null;
-  const failures = [...update.failures, ...held];
-  if (isPaused(service)) return { ...update, failures };
-  const message = update.state === 'updating' ? reasonOfWait(view, service) : null;
-  return message === null
-    ? null
-    : { ...update, failures, state: 'paused', endedMs: view.timeMs, message };
+  const due = slots.flatMap(({ hasFailed, isMoving, outdated }) =>
+    hasFailed || isMoving ? [] : (outdated.find(isDue) ?? []),
+  );
+  return withSlotsHeld(view, service, due);
 }

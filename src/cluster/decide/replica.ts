@@ -32,7 +32,7 @@ export function decideReplica(view: View, command: ReplicaCommand): Change[] {
       : [stopped];
   }
   const woken = wake(service, [task]);
-  if (woken.length > 0) return [running(service), ...woken];
+  if (woken.length > 0 || task.desired === 'prepared') return [running(service), ...woken];
   if (command.action === 'start') return [];
   return [patch<'task'>(task, { restartCount: task.restartCount + 1, ...howToStop(task, command) })];
 }

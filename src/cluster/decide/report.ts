@@ -10,6 +10,8 @@ import { Draft, patch, put, remove } from './draft.ts';
 import { isLeaving } from './facts.ts';
 import { failuresAfter } from './failures.ts';
 import { recordLateStart } from './locations/record.ts';
+import { hasLostPort } from './allocate-ports.ts';
+import { PortBook } from './port-book.ts';
 import { isAlive } from '../state/node-use.ts';
 import { introduced, newNode, type NodeIntroduction, reportedNode } from './node-facts.ts';
 import { olderDiskOf } from './older-disk.ts';
@@ -188,8 +190,8 @@ export function decideHello(
 
 /**
  * Services that were stopped by a command but are started by `restart: always` after a reboot, as with
- * Docker. Containers that never ran, or are being replaced, stay as they are. So do services that have not stopped
- * yet: the command may have come after the reboot, and waits for them.
+ * Docker. Containers that never ran, are being replaced, or whose port another one serves stay as they are. So do
+ * services that have not stopped yet: the command may have come after the reboot, and waits for them.
  */
 function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObject[] {
   const ids = [...new Set(tasks.map((task) => task.serviceId))];
@@ -209,6 +211,7 @@ function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObjec
     const comesBack = (task: TaskObject): boolean =>
       task.status.startedMs !== null &&
       !isReplaced(task) &&
+      !hasLostPort(new PortBook(view), task) &&
       comesBackAfterReboot(restartPolicyOf(asVersionOf(service, task).spec), false);
     return tasks.some((task) => task.serviceId === id && comesBack(task)) ? [service] : [];
   });

@@ -369,7 +369,10 @@ export function resolveData(
     )?.[key];
     const name = source?.name ?? scopedName(project.name, key);
     if (source?.external === true) {
-      const found = all.find((one) => one.name === name && one.projectName === null);
+      // As in Swarm, `service update --secret-add` can name one that the application's file has made.
+      const found =
+        all.find((one) => one.name === name && one.projectName === null) ??
+        own.toSorted((a, b) => b.createdMs - a.createdMs).find((one) => one.name === name);
       if (found !== undefined) ids.set(key, found.id);
       else
         diagnostics.push(

@@ -450,12 +450,17 @@ function withoutName({ of, isAutoRemoved, hasInputOnce }: ServiceRun): ServiceRu
 /** If a network is recreated, so are all services on it, selected or not, as in Compose. */
 function otherUsers(context: StackContext, selection: Selection, ids: Ids): Change[] {
   const { view, deployment } = context;
+  // If a key names another network now, the former one stays for the services that were not named.
+  const isRenamed = (key: string, id: string): boolean => {
+    const name = deployment.project.networks?.[key]?.name;
+    return name !== undefined && name !== (get(view, 'network', id)?.name ?? name);
+  };
   const changes: Change[] = [];
   for (const service of servicesOfProject(view, deployment.project.name)) {
     if (selection.all.includes(service.name) || service.desired === 'removed') continue;
     if (isOnBridge(service.spec)) continue;
     const moved = Object.entries(service.refs.networks).filter(
-      ([key, id]) => ids.networks.has(key) && ids.networks.get(key) !== id,
+      ([key, id]) => ids.networks.has(key) && ids.networks.get(key) !== id && !isRenamed(key, id),
     );
     if (moved.length === 0) continue;
     const refs: ServiceRefs = {

@@ -1,3 +1,4 @@
+import { isSameVersion } from '../../../model/service-update.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { databaseOf, type ServiceFacts } from '../../../model/data/database-server.ts';
 import { isWrittenOutside, pathOf } from '../../../model/data/mount-kinds.ts';
@@ -6,6 +7,7 @@ import { autoscaleKey, autoscaleOf } from '../../../model/services/autoscale.ts'
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
+import { isOneOff } from '../run-once.ts';
 import { problem } from '../stack-objects.ts';
 import { isCopy } from './copies.ts';
 import { isDeclaredShared, writtenPaths } from './mounts.ts';
@@ -56,7 +58,8 @@ export function severalWriterWarnings(
     if (next.kind !== 'service') return [];
     const before = get(view, 'service', next.id);
     if (sharedBy(next).length === 0)
-      return isMeantToShare(factsOf(view, before ?? next), next)
+      // An update lets a one-off container finish first.
+      return isOneOff(view, next) || isMeantToShare(factsOf(view, before ?? next), next)
         ? []
         : overlapWarnings(next, before, writesOf(next, nameOf));
     if (before === undefined && !Object.hasOwn(counts, next.name)) return [];
@@ -68,11 +71,12 @@ export function severalWriterWarnings(
 
 /** Warns when a service gets `start-first`, and before each of its updates. */
 function overlapWarnings(
-  { name, spec, specHash, forceCount, run }: ServiceObject,
+  next: ServiceObject,
   before: ServiceObject | undefined,
   writes: readonly string[],
 ): Diagnostic[] {
-  const isUpdated = before?.specHash !== specHash || before.forceCount !== forceCount;
+  const { name, spec, run } = next;
+  const isUpdated = before === undefined || !isSameVersion(before, next);
   const key = (['update_config', 'rollback_config'] as const).find(
     (one) =>
       spec.deploy?.[one]?.order === 'start-first' &&

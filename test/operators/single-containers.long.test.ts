@@ -1,0 +1,122 @@
+import { describe, expect, test, vi } from 'vitest';
+import { scene } from './scene.ts';
+import { files } from './memory-files.ts';
+import { publish } from './registry.ts';
+import { deploy, image, published } from './stack-scene.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+/** A site behind a migration. `release(2, 'crashes')` deploys a version whose migration fails. */
+async function site(line: string, replicas = 1) {
+  const one = await scene();
+  const release = (version: number, behaviour: 'finishes' | 'crashes'): Promise<string> => {
+    const tag = `${version}`;
+    publish(one.cluster.registry, { name: 'init', tag, version, behaviour, volumes: [] });
+    publish(one.cluster.registry, { name: 'web', tag, version, behaviour: 'serves', volumes: [] });
+    const depends_on = { init: { condition: 'service_completed_successfully' } };
+    one.write({
+      init: { image: `init:${tag}` },
+      web: { image: `web:${tag}`, depends_on, deploy: { replicas } },
+    });
+    return one.attempt(line);
+  };
+  return { ...one, release };
+}
+
+describe.for([1, 2])('with %i replicas behind a failed migration', (replicas) => {
+  test('`start` starts a container that has waited for it', async () => {
+    const { release, run, versions } = await site('compose up -d', replicas);
+    expect(await release(1, 'crashes')).toMatch(/^failed/);
+    await run('start app-web-1');
+    expect(versions()).toContain(1);
+  });
+
+  test.for(['rm -f', 'kill'])('after `%s`, a stack serves in its former version', async (verb) => {
+    const { release, run, versions, world } = await site(deploy, replicas);
+    await release(1, 'finishes');
+    expect(await release(2, 'crashes')).toMatch(/^failed/);
+    await run(`${verb} app-web-1`);
+    await world.pass(10_000);
+    expect(versions()).toEqual(Array(replicas).fill(1));
+    expect(await release(3, 'finishes')).toMatch(/^ok/);
+    expect(versions()).toEqual(Array(replicas).fill(3));
+  });
+
+  test('`start` and `restart` of a former container succeed', async () => {
+    const { release, run, versions } = await site('compose up -d', replicas);
+    await release(1, 'finishes');
+    await release(2, 'crashes');
+    for (const verb of ['stop', 'start', 'restart']) await run(`${verb} app-web-1`);
+    expect(versions()).toEqual(Array(replicas).fill(1));
+  });
+});
+
+test('`compose start` fails if a container still waits for an unhealthy dependency', async () => {
+  const { machines, write, attempt, release } = await scene();
+  release(1);
+  machines[0].behaviourOf = () => 'sickens';
+  const depends_on = { db: { condition: 'service_healthy' } };
+  write({ db: { image, healthcheck: { test: ['CMD', 'true'] } }, web: { image, depends_on } });
+  await attempt('compose up -d');
+  expect(await attempt('compose start')).toMatch(/^failed[^]*app-db-1 is unhealthy/);
+});
+
+test('`up --exit-code-from` ignores the exit of a container that it replaces', async () => {
+  const { run, write, release } = await published();
+  write({ web: { image } });
+  await run('compose up -d');
+  release(2, 'web', 'finishes');
+  expect(await run('compose up --pull always --exit-code-from web')).toContain('exited with code 0');
+});
+
+test("`service update --secret-add` finds a secret of the stack's file", async () => {
+  const { run, write } = await published();
+  files.set('/srv/a/token', 'x');
+  write(
+    { api: { image, secrets: ['token'] }, web: { image } },
+    { secrets: { token: { file: './token' } } },
+  );
+  await run(deploy);
+  await run('service update --secret-add app_token app_web');
+  await run('service update --force app_web');
+  const format = '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{.SecretName}}{{end}}';
+  expect(await run(`service inspect -f '${format}' app_web`)).toBe('app_token');
+});
+
+test('a second file of a stack leaves the other services on their network, and calls them no orphans', async () => {
+  const { run, write, ids } = await published();
+  write({ db: { image } });
+  await run(deploy);
+  const before = ids();
+  write({ web: { image } }, { networks: { default: { name: 'shared' } } });
+  expect(await run(deploy)).not.toContain('WARN');
+  expect(ids()).toEqual([...before, expect.any(String)]);
+});
+
+test('`start-first` is no danger to the volume of a job', async () => {
+  const { run, write, release } = await published();
+  release(1, 'web', 'finishes');
+  const job = { mode: 'replicated-job', update_config: { order: 'start-first' } };
+  write({ web: { image, volumes: ['data:/data'], deploy: job } }, { volumes: { data: {} } });
+  expect(await run(deploy)).not.toContain('WARN');
+});
+
+test('`down -v SERVICE` keeps the volumes if the file has errors', async () => {
+  const { run, write, machines } = await published();
+  const web = { image, volumes: ['data:/data'] };
+  write({ web }, { volumes: { data: {} } });
+  await run('compose up -d');
+  write({ web: { ...web, colour: 'red' } }, { volumes: { data: { external: true, name: 'app_data' } } });
+  expect(await run('compose down -v web')).toContain('named volumes stay');
+  expect((await machines[0].engine.volumes.list()).map((one) => one.name)).toEqual(['app_data']);
+});
+
+test('`up` in a second checkout only warns of the files in the first', async () => {
+  const { run, write, machines, mounts } = await published();
+  write({ web: { image, volumes: ['.:/app'] } });
+  await run('compose up -d');
+  machines[0].binds.get('/srv/a').add({ name: 'index.html', modifiedMs: 2e12 });
+  files.set('/srv/b/compose.yaml', files.get('/srv/a/compose.yaml'));
+  expect(await run('compose up -d', machines[0], '/srv/b')).toMatch(/WARN.*\/srv\/a/);
+  expect(mounts()).toEqual(['1 n1 /srv/b']);
+});
