@@ -106,11 +106,11 @@ docker-py: build  ## Run the integration tests of docker-py 7.2.0: DIR=its sourc
 	scripts/docker-py.sh '$(DIR)' '$(ONLY)'
 
 .PHONY: differential
-differential: build  ## Run random commands against Docker and Flotilla, and compare: [STORIES=compose|swarm] [SEEDS=n] [SEED=first] [MINUTES=n] [RELEASE=commit] (root)
+differential: build  ## Run random commands against Docker and Flotilla, and compare: [STORIES=compose|swarm] [SEEDS=n] [SEED=first] [JOBS=n] [MINUTES=n] [RELEASE=commit] (root)
 	scripts/need.sh docker-registry=docker-registry $(if $(STORIES),slirp4netns=slirp4netns tini=tini) >&2
 	node examples/images/build.ts busybox >&2
 	FLOTILLA_TEST_MIRROR=$$(examples/images/registry.sh start) \
-	  $(if $(STORIES),scripts/isolated.sh node test/differential/stories/main.ts,node test/differential/main.ts)
+	  node test/differential/$(if $(STORIES),stories/)main.ts
 
 SEEDS ?= 1000
 SEED ?= 1

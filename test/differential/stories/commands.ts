@@ -1,35 +1,23 @@
 import { pick, type Step } from '../steps.ts';
-import { chance, type Drawing, ports, servicesOf } from './edits.ts';
+import { chance, containerOf, type Drawing, servicesOf, someService } from './edits.ts';
 import { repository } from './registry.ts';
+import { stackDeploy, swarmCommand, words } from './swarm-commands.ts';
 import { checkoutOf, projectOf } from './workspace.ts';
 
-// The commands and flags are those of `docker compose --help`, `docker stack --help` and `docker service --help`.
+// The commands and flags are those of `docker compose --help`.
 
 /** The command that applies the files. */
 export function deployment(drawing: Drawing): Step {
   const { random, kind, workspace } = drawing;
-  const { model, override } = checkoutOf(workspace);
-  if (kind === 'swarm') {
-    const files = `-c compose.yaml${Object.keys(override).some((one) => one in model.services) ? ' -c compose.override.yaml' : ''}`;
-    const flags = pick(random, [
-      '',
-      '',
-      '',
-      '--prune',
-      '--prune',
-      '--resolve-image changed',
-      '--resolve-image never',
-    ]);
-    return words(
-      'stack deploy',
-      files,
-      flags,
-      chance(random, 40) ? '--detach=false' : '',
-      projectOf(workspace),
-    );
-  }
-  const name = pick(random, servicesOf(drawing));
+  if (kind === 'swarm') return stackDeploy(drawing);
+  const { model } = checkoutOf(workspace);
+  const name = someService(drawing);
   const build = JSON.stringify(model).includes('./src') && chance(random, 60) ? '--build' : '';
+  // Only the end of the tests may end the command. With a second one-off service, the result would be a race.
+  if ('tests' in model.services && !('init' in model.services) && chance(random, 35)) {
+    const until = pick(random, ['--exit-code-from tests', '--abort-on-container-exit']);
+    return words('compose up', build, until, 'tests');
+  }
   const flags = chance(random, 50)
     ? ''
     : pick(random, [
@@ -47,13 +35,13 @@ export function deployment(drawing: Drawing): Step {
         '--pull never',
         '-V',
         '-t 0',
-        '--dry-run',
+        '--no-build',
         `--scale ${name}=${scaleOf(drawing, name)}`,
       ]);
   return words(
     compose(drawing),
     'up -d',
-    build,
+    flags === '--no-build' ? '' : build,
     flags,
     chance(random, flags === '--no-deps' ? 90 : 25) ? name : '',
   );
@@ -61,10 +49,39 @@ export function deployment(drawing: Drawing): Step {
 
 /** Any other command that changes something. `version` is new in this story. */
 export function command(drawing: Drawing, version: number): Step {
-  const drawn = Array.from({ length: chance(drawing.random, 65) ? 8 : 1 }, () =>
-    anyCommand(drawing, version),
-  );
-  return drawn.find((one) => drawing.theme.commands.test(one)) ?? drawn[0];
+  return themed(drawing, () => anyCommand(drawing, version));
+}
+
+/** Mostly draws again until the result suits the theme. */
+export function themed<T extends Step | readonly Step[]>({ random, theme }: Drawing, draw: () => T): T {
+  const drawn = Array.from({ length: chance(random, 70) ? 10 : 1 }, draw);
+  return drawn.find((one) => theme.commands.test(String(one))) ?? drawn[0];
+}
+
+/** A command that takes services away, and one that brings them back. An empty name stands for all services. */
+export function opposites(
+  drawing: Drawing,
+  name: string = pick(drawing.random, ['', someService(drawing)]),
+): readonly [away: Step, back: Step] {
+  const { random, kind, workspace } = drawing;
+  const stack = projectOf(workspace);
+  if (kind === 'swarm' && name === '') return [`stack rm ${stack}`, stackDeploy(drawing)];
+  if (kind === 'swarm')
+    return pick(random, [
+      [`service rm ${stack}_${name}`, stackDeploy(drawing)],
+      [`service scale -d ${stack}_${name}=0`, `service scale -d ${stack}_${name}=1`],
+    ]);
+  const [away, back] = pick(random, [
+    ['stop', 'start'],
+    ['stop', pick(random, ['start', 'restart', 'up -d'])],
+    ['kill', 'start'],
+    ['pause', 'unpause'],
+    ['down', 'up -d'],
+    ['down -v', 'up -d'],
+    ['down -v', 'up -d'],
+    [pick(random, ['rm -fs', 'rm -fs -v']), 'up -d'],
+  ]);
+  return [words(compose(drawing), away, name), words(compose(drawing), back, name)];
 }
 
 function anyCommand(drawing: Drawing, version: number): Step {
@@ -86,7 +103,10 @@ function scaleOf({ random, workspace }: Drawing, name: string): number {
 
 function composeCommand(drawing: Drawing): Step {
   const { random, kind } = drawing;
-  const name = pick(random, servicesOf(drawing));
+  // A one-off command mostly runs in a service that needs others.
+  const { services } = checkoutOf(drawing.workspace).model;
+  const dependents = servicesOf(drawing).filter((one) => 'depends_on' in services[one]);
+  const name = someService(drawing);
   const some = pick(random, ['', name]);
   const any = (...flags: string[]): string => pick(random, ['', ...flags]);
   const run = (): string =>
@@ -100,8 +120,10 @@ function composeCommand(drawing: Drawing): Step {
         '--remove-orphans',
         '-e EXTRA=run',
         '--pull always',
+        '--env-from-file vars.env',
+        '-v data:/data',
       ),
-      name,
+      dependents.length > 0 && chance(random, 70) ? pick(random, dependents) : name,
       pick(random, ['true', 'true', 'false']),
     );
   if (kind === 'swarm')
@@ -109,11 +131,8 @@ function composeCommand(drawing: Drawing): Step {
       'compose',
       pick(random, [
         run().replace('--build', ''),
-        `run -T --rm ${name} true`,
-        'pull',
-        'down',
-        'up -d',
-        `restart ${name}`,
+        run().replace('--build', ''),
+        pick(random, ['pull', 'down', 'down -v', 'up -d', `restart ${name}`]),
       ]),
     );
   return words(
@@ -121,13 +140,17 @@ function composeCommand(drawing: Drawing): Step {
     pick(random, [
       run(),
       run(),
-      words('run -d', any('--no-deps', '--name one', '-P', '--rm'), name),
+      words(
+        'run -d',
+        any('--no-deps', '--name one', '-P', '--rm', '-u 1000', '-w /var', '-l tier=c'),
+        name,
+      ),
       words(
         'create',
         any('--build', '--force-recreate', '--no-recreate', '--remove-orphans', '--pull always'),
         some,
       ),
-      words('down', any('-v', '--remove-orphans', '--rmi local', '--dry-run'), some),
+      words('down', any('-v', '--remove-orphans', '--rmi local'), some),
       words('down', any('-v', '--remove-orphans'), some),
       words('start', some),
       words('stop', any('-t 0'), some),
@@ -139,18 +162,19 @@ function composeCommand(drawing: Drawing): Step {
       words('scale', any('--no-deps'), `${name}=${scaleOf(drawing, name)}`),
       words('build', any('--no-cache', '--pull', '--with-dependencies', '--build-arg BUILT=flag'), some),
       words('pull', any('--ignore-buildable', '--ignore-pull-failures', '--include-deps'), some),
+      words('push', any('--ignore-push-failures', '--include-deps'), some),
+      words('cp', any('-a', '-L'), `file.txt ${name}:/tmp/copied`),
+      words('exec -T', any('-u 0', '-w /tmp', '--index 2'), name, 'cp /tmp/index.html /tmp/copied'),
     ]),
   );
 }
 
-/** `@app_web` stands for the first container of that service. */
 function containerCommand(drawing: Drawing): Step {
-  const { random, kind, workspace } = drawing;
-  const container = `@${projectOf(workspace)}_${pick(random, servicesOf(drawing))}`;
+  const { random, kind } = drawing;
   const verbs =
     kind === 'swarm' ? ['kill', 'kill', 'rm -f', 'stop'] : ['kill', 'rm -f', 'stop', 'start', 'restart'];
   return chance(random, 80)
-    ? `${pick(random, verbs)} ${container}`
+    ? `${pick(random, verbs)} ${containerOf(drawing)}`
     : pick(random, [
         'volume prune -af',
         'network prune -f',
@@ -158,73 +182,4 @@ function containerCommand(drawing: Drawing): Step {
         `pull ${repository}:latest`,
         'volume rm app_data',
       ]);
-}
-
-function swarmCommand(drawing: Drawing, version: number): Step {
-  const { random, workspace } = drawing;
-  const stack = projectOf(workspace);
-  const service = `${stack}_${pick(random, servicesOf(drawing))}`;
-  const port = pick(random, ports);
-  const change = (): string =>
-    pick(random, [
-      `--env-add VERSION=${version}`,
-      `--env-add VERSION=${version}`,
-      `--env-add VERSION=crash ${pick(random, ['', '--update-failure-action rollback'])}`,
-      `--image ${repository}:${pick(random, ['2', 'latest', 'latest', 'crash'])}`,
-      '--force',
-      '--force',
-      `--replicas ${pick(random, [0, 1, 2])}`,
-      pick(random, [
-        '--env-rm VERSION',
-        '--label-add tier=c',
-        '--container-label-add tier=c',
-        '--limit-memory 80M',
-        '--no-healthcheck',
-        '--update-order start-first',
-        '--restart-condition none',
-        '--hostname box',
-      ]),
-      pick(random, [`--publish-add ${port}:80`, '--publish-rm 80']),
-      pick(random, ['--mount-add type=volume,src=shared,dst=/data', '--mount-rm /data']),
-      pick(random, [`--network-add ${stack}_back`, `--network-rm ${stack}_back`]),
-      pick(random, [
-        `--secret-rm ${stack}_token`,
-        `--config-rm ${stack}_settings`,
-        `--secret-add source=${stack}_token,target=token`,
-      ]),
-    ]);
-  const detach = chance(random, 70) ? '-d' : '';
-  const update = (): Step => words('service update', detach, change(), service);
-  return pick(random, [
-    update(),
-    update(),
-    update(),
-    update(),
-    words('service scale', detach, `${service}=${pick(random, [0, 1, 2, 3])}`),
-    `service scale -d ${service}=${pick(random, [0, 2])}`,
-    words('service rollback', detach, service),
-    pick(random, [`service rollback -d ${service}`, `service update -d --rollback ${service}`]),
-    `service rm ${pick(random, [service, service, 'solo'])}`,
-    words(
-      'service create -d --name solo -e NAME=solo',
-      pick(random, [
-        '',
-        `-p ${port}:80`,
-        `--network ${stack}_default`,
-        `--mount src=${stack}_data,dst=/data`,
-      ]),
-      `${repository}:latest`,
-    ),
-    `stack rm ${stack}`,
-    pick(random, [
-      `secret rm ${stack}_token`,
-      `config rm ${stack}_settings`,
-      `secret create ${stack}_token token.txt`,
-      `config create ${stack}_settings settings.txt`,
-    ]),
-  ]);
-}
-
-function words(...parts: string[]): string {
-  return parts.join(' ').replace(/ +/g, ' ').trim();
 }

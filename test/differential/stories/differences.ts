@@ -15,6 +15,7 @@ const aspects: Readonly<Record<string, (one: Container, before: Scene) => string
   variables: (one) => pairs(one.variables),
   files: (one) => pairs(one.files),
   data: (one) => pairs(one.data),
+  settings: (one) => (one.state === 'serving' ? pairs(one.settings) : ''),
   networks: (one) => (one.state === 'serving' ? networksOf(one) : ''),
   identity: (one, before) => {
     const former = before.containers.find(({ id }) => id === one.id);
@@ -56,6 +57,10 @@ export function beganAlike(turn: Turn): boolean {
 
 /** Other versions in one service don't keep the states, and the other services, from being compared. */
 export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
+  // A command for one service of Swarm doesn't depend on the others.
+  const alone = /^service (?:update|rollback|scale) .*?(\w+)(?:=\d)?$/.exec(turn.step)?.[1];
+  if (alone !== undefined && (aspect === 'exit' || service === alone))
+    return hadSame(turn, alone, versionOf);
   if (service === '') return beganAlike(turn);
   const hadSameStates = servicesIn(turn.docker.before, turn.ours.before).every((one) =>
     hadSame(turn, one, aspects['state']),
@@ -64,7 +69,14 @@ export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
 }
 
 function versionOf(one: Container): string {
-  return [one.state, pairs(one.variables), one.files['/src/version'], networksOf(one)].join();
+  return [
+    one.state,
+    pairs(one.variables),
+    one.files['/src/version'],
+    one.files['/tmp/copied'],
+    pairs(one.settings),
+    networksOf(one),
+  ].join();
 }
 
 /** Without the network that an engine chooses for a service of `service create`. */

@@ -1,6 +1,7 @@
 import type { Difference } from './differences.ts';
-import { containersOf, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
-import { hasBrokenVersion, isBroken } from './workspace.ts';
+import type { Scene } from './scene.ts';
+import { containersOf, isDeployment, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
+import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
 
 export type Intended = {
   /** Words of the manual that state the difference. A unit test looks for them. */
@@ -8,10 +9,6 @@ export type Intended = {
   readonly explains: (one: Difference, turn: Turn) => boolean;
 };
 
-const isDeployment = ({ step }: Turn): boolean =>
-  /^(?:compose (?:up|run|create|scale|watch)|stack deploy|service (?:update|rollback)|write)$/.test(
-    verbOf(step),
-  );
 const hasEdited = ({ earlier }: Turn, pattern: RegExp): boolean =>
   earlier
     .slice(earlier.findIndex((one) => /^(?:compose|stack) /.test(one)))
@@ -25,11 +22,21 @@ export const intended: readonly Intended[] = [
       (hasBrokenVersion(turn.workspace) ||
         isBroken(turn.step) ||
         isBroken(JSON.stringify(turn.docker.after))) &&
-      (turn.ours.code !== 0 || (aspect !== 'exit' && !turn.step.startsWith('compose '))),
+      (turn.ours.code !== 0 ||
+        (aspect !== 'exit' &&
+          (!turn.step.startsWith('compose ') || turn.docker.stderr.includes('optional dependency')))),
   },
   {
     quote: 'fail before they stop or replace anything',
-    explains: (_, { docker, ours }) => docker.code !== 0 && ours.code !== 0,
+    explains: ({ service }, { docker, ours }) => {
+      const of = (scene: Scene): string =>
+        service === ''
+          ? scene.volumes.join()
+          : containersOf(scene, service)
+              .map((one) => [one.id, one.startedAt, one.state])
+              .join();
+      return docker.code !== 0 && ours.code !== 0 && of(ours.before) === of(ours.after);
+    },
   },
   {
     quote: 'The change takes effect with the next `up`.',
@@ -50,16 +57,14 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
-    quote:
-      'Limits, restart policies, `deploy.update_config`, `deploy.labels` and `depends_on` change without a new container.',
+    quote: '`deploy.update_config`, `deploy.labels` and `depends_on` change without a new container.',
     explains: ({ aspect, service, docker }, turn) =>
       aspect === 'identity' &&
       docker.includes('new') &&
-      (/--limit-|--restart-/.test(turn.step) ||
-        hasEdited(
-          turn,
-          new RegExp(`^(?:un)?set ${service.replace(/^[^_]+_/, '')}\\.(?:restart|deploy|depends_on)`),
-        )),
+      hasEdited(
+        turn,
+        new RegExp(`^(?:un)?set ${service.replace(/^[^_]+_/, '')}\\.(?:restart|deploy|depends_on)`),
+      ),
   },
   {
     quote: 'A deployment keeps the number of containers that `service scale` has set',
@@ -77,7 +82,12 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'Its named volumes are [kept for a week]',
-    explains: ({ aspect }, { step }) => aspect === 'volumes' && /down -v \w/.test(step),
+    explains: ({ aspect }, { step, docker, ours }) =>
+      aspect === 'volumes' &&
+      /down -v \w/.test(step) &&
+      ours.before.volumes.every(
+        (one) => docker.after.volumes.includes(one) === ours.after.volumes.includes(one),
+      ),
   },
   {
     quote: '`down -v` and a volume that another project has created',
@@ -108,20 +118,39 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'The port is balanced over the healthy replicas.',
-    explains: (_, { docker, ours }) =>
-      servicesIn(ours.after).some((service) => {
-        const isPublished = containersOf(docker.after, service).some((one) => one.ports.length > 0);
-        return isPublished && containersOf(ours.after, service).length > 1;
+    explains: ({ service }, { docker, ours }) =>
+      servicesIn(ours.after).some((one) => {
+        const isPublished = containersOf(docker.after, one).some(({ ports }) => ports.length > 0);
+        return (
+          (one === service || docker.code !== 0) &&
+          isPublished &&
+          containersOf(ours.after, one).length > 1
+        );
       }),
   },
   {
-    // Swarm also replaces a task if the same image has only gained or lost its digest.
+    // Swarm also replaces a task if its image gains a digest, or a volume a label. Its settings are compared first.
     quote: 'A container is replaced if its definition or its image has changed.',
-    explains: ({ aspect, ours }, { step, earlier }) =>
-      aspect === 'identity' &&
-      ours.includes('kept') &&
-      step.startsWith('stack deploy') &&
-      [...earlier, step].some((one) => one.includes('--resolve-image never')),
+    explains: ({ aspect, ours }, { step }) =>
+      aspect === 'identity' && ours.includes('kept') && /^(?:stack|service) (?!.*--force)/.test(step),
+  },
+  {
+    quote: 'A new container keeps the anonymous volumes of the one that it replaces.',
+    explains: ({ aspect, docker, ours }, { earlier }) => {
+      const named = (text: string): string => text.match(/\/data=\w+(?: from step \d+)?/g)?.join() ?? '';
+      return (
+        aspect === 'data' &&
+        named(docker) === named(ours) &&
+        earlier.some((one) => one.startsWith('stack '))
+      );
+    },
+  },
+  {
+    quote: '`stack deploy` restores the image of the file',
+    explains: ({ aspect, service }, { step, earlier }) =>
+      aspect === 'variables' &&
+      /--resolve-image (?:changed|never)/.test(step) &&
+      earlier.some((one) => one.includes('--image') && one.endsWith(service)),
   },
   {
     quote: '`flotilla pause` and `unpause` succeed if the container is already in that state',
@@ -129,11 +158,46 @@ export const intended: readonly Intended[] = [
       verbOf(step).endsWith('pause') && docker.code !== 0 && ours.code === 0,
   },
   {
+    quote: 'A paused container keeps its health',
+    explains: ({ aspect, docker }, { step }) =>
+      verbOf(step) === 'compose unpause' && aspect === 'state' && docker.includes('unhealthy'),
+  },
+  {
+    quote: 'also if the command names only the dependency',
+    explains: ({ aspect, ours, service }, turn) =>
+      aspect === 'identity' &&
+      ours.includes('started again') &&
+      isDeployment(turn) &&
+      !turn.step.includes(service.replace(/^[^_]+_/, ' ')) &&
+      JSON.stringify(checkoutOf(turn.workspace).model).includes('"restart":true'),
+  },
+  {
+    quote: 'The secrets and configs of a stack belong to it.',
+    explains: (_, { step, ours }) =>
+      / solo\b/.test(step) && /CLUSTER_(?:SECRET|CONFIG)_NOT_FOUND/.test(ours.stderr),
+  },
+  {
+    // Swarm refuses that, depending on the order of the services.
+    quote: 'If a published port passes to another service or address',
+    explains: (_, { docker, ours }) =>
+      ours.code === 0 && /already in use by service/.test(docker.stderr),
+  },
+  {
+    quote: 'It is refused if a secret or config of that version has been removed.',
+    explains: (_, { step, ours }) =>
+      step.includes('rollback') && ours.stderr.includes('which has been removed'),
+  },
+  {
     quote: 'They are removed too, but keep their volumes.',
-    explains: ({ ours, service }, { step, earlier }) =>
-      verbOf(step) === 'compose down' &&
-      (service === '' || ours === '') &&
-      earlier.some((one) => one.includes('.profiles')),
+    explains: ({ ours, service }, { step, workspace }) => {
+      const inactive = Object.entries<any>(checkoutOf(workspace).model.services).filter(
+        ([, one]) => one.profiles,
+      );
+      const isMeant = inactive.some(
+        ([name]) => service === '' || (ours === '' && service.endsWith(`_${name}`)),
+      );
+      return /^compose down(?: -\S+| local)*$/.test(step) && isMeant;
+    },
   },
   {
     quote: '`flotilla compose down` also removes the containers of `compose run`',

@@ -1,13 +1,13 @@
-import { setTimeout } from 'node:timers/promises';
 import type { Step } from '../steps.ts';
 import { beganAlike, differencesOf, isTelling } from './differences.ts';
 import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
+import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
 import type { Reference } from './reference.ts';
-import { answerOn } from './scene.ts';
+import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
-import { type Finding, serves, type Turn, verbOf } from './turn.ts';
+import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf } from './turn.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -44,11 +44,20 @@ export async function judge(
       workspace: player.workspace,
       docker,
       ours: { ...result, before, after: await player.look() },
+      rehearsal:
+        steps[index - 1] === step.replace('compose ', 'compose --dry-run ') &&
+        step.startsWith('compose ')
+          ? turns.at(-1)?.ours
+          : undefined,
     });
     const { turn, findings } = await settled(look, async (one) =>
-      [...unexplained(one, turns), ...violationsOf(one), ...(await silentPorts(one))].filter(
-        (found) => !failures.some((known) => isSame(found, known)),
-      ),
+      [
+        ...unexplained(one, turns),
+        ...violationsOf(one),
+        ...lostData(one, stage),
+        ...(await silentPorts(one)),
+        ...(await silentNames(one)),
+      ].filter((found) => !failures.some((known) => isSame(found, known))),
     );
     failures.push(...findings.map((one) => ({ ...one, turn })));
     turns.push(turn);
@@ -100,6 +109,44 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   );
 }
 
+/** The data that both engines had, that a container of Docker still has, and that Flotilla has deleted. */
+function lostData({ docker, ours }: Turn, stage: Stage): Finding[] {
+  const marksOf = (scene: Scene, service: string): string[] =>
+    containersOf(scene, service).flatMap(({ data }) =>
+      Object.values(data).filter((one) => /^(?:data|anonymous) /.test(one)),
+    );
+  return servicesIn(ours.before).flatMap((service) =>
+    marksOf(ours.before, service)
+      .filter(
+        (mark) =>
+          marksOf(docker.after, service).includes(mark) && !marksOf(ours.after, service).includes(mark),
+      )
+      .filter((mark) => stage.marks?.().includes(mark) === false)
+      .map((mark) => ({ aspect: 'lost data', service, text: `no volume has the ${mark}` })),
+  );
+}
+
+/** Services on one network reach each other by name. Each step tries another pair. */
+async function silentNames({ ours: { after }, earlier }: Turn): Promise<Finding[]> {
+  const isWell = (one: Container): boolean =>
+    /^[^_]+_\w+$/.test(one.service) &&
+    after.containers.every(({ service, state }) => service !== one.service || state === 'serving');
+  const well = after.containers.filter(isWell);
+  const pairs = well.flatMap((from) =>
+    well
+      .filter(
+        (to) => to.service !== from.service && to.networks.some((one) => from.networks.includes(one)),
+      )
+      .map((to) => ({ from, name: to.service.replace(/^[^_]+_/, '') })),
+  );
+  if (pairs.length === 0) return [];
+  const { from, name } = pairs[earlier.length % pairs.length];
+  const answer = await answerTo(from, name);
+  return answer === name
+    ? []
+    : [{ aspect: 'name', service: from.service, text: `${answer || 'nothing'} answers as ${name}` }];
+}
+
 /** The ports that Docker publishes, and on which the same service of Flotilla doesn't answer. */
 async function silentPorts(turn: Turn): Promise<Finding[]> {
   const isAlike =
@@ -128,7 +175,7 @@ async function settled(
 ): Promise<{ turn: Turn; findings: Finding[] }> {
   const beganMs = performance.now();
   let [changedMs, last] = [beganMs, ''];
-  for (; ; await setTimeout(200)) {
+  for (; ; await pauseSince(changedMs)) {
     const turn = await look();
     const findings = await findingsOf(turn);
     const { containers } = turn.ours.after;
@@ -139,7 +186,7 @@ async function settled(
       differencesOf(turn).length === 0 && !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
     const neededMs =
       findings.length > 0 || isStarting ? quietMs.finding : isAlike ? 0 : quietMs.difference;
-    if (performance.now() >= Math.min(changedMs + neededMs, beganMs + settleMs))
+    if (performance.now() >= Math.min(changedMs + stretched(neededMs), beganMs + stretched(settleMs)))
       return { turn, findings };
   }
 }

@@ -1,6 +1,15 @@
 import type { Outcome } from './reference.ts';
 import type { Container, Scene } from './scene.ts';
-import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
+import {
+  containersOf,
+  type Finding,
+  isDeployment,
+  serves,
+  servicesIn,
+  type Turn,
+  verbOf,
+  wasScaled,
+} from './turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken, isEdit, needsOf, projectOf } from './workspace.ts';
 
 // These checks need no result of Docker, so they also judge a story after the engines have parted.
@@ -9,12 +18,13 @@ export function violationsOf(turn: Turn): Finding[] {
   const check = (outcome: Outcome): Finding[] => [
     ...changesOnlyWhatItNames(turn, outcome),
     ...hasHappened(turn, outcome),
+    ...waitsForDependencies(turn, outcome),
   ];
   // What Docker does too is a rule of the command that these checks don't know. Docker was not asked to wait.
   const ofDocker = turn.step.includes('--detach=false') ? [] : check(turn.docker);
   const isOwn = ({ aspect, service }: Finding): boolean =>
     !ofDocker.some((one) => one.aspect === aspect && one.service === service);
-  return [...check(turn.ours).filter(isOwn), ...stillServes(turn)];
+  return [...check(turn.ours).filter(isOwn), ...wasForetold(turn), ...stillServes(turn)];
 }
 
 /** The services that stand in the step's arguments, as `app_web`. */
@@ -41,13 +51,9 @@ function withRelated({ workspace }: Turn, named: readonly string[]): Set<string>
 function mayChange(turn: Turn, service: string): boolean {
   const { step, workspace } = turn;
   const verb = verbOf(step).replace('interrupt ', '');
-  if (step === 'reboot') return true;
-  if (
-    /--dry-run|^restart-daemon|^(?:compose )?(?:build|pull)\b|^(?:secret|config|volume|network|image) /.test(
-      step,
-    )
-  )
-    return false;
+  if (step === 'reboot' || step.startsWith('lose-node')) return true;
+  if (/--dry-run|^restart-daemon|^(?:secret|config|volume|network|image) /.test(step)) return false;
+  if (/^(?:compose )?(?:build|pull|push|cp|exec)$/.test(verb)) return false;
   const named = namedBy(turn);
   const isOfProject = service.startsWith(`${projectOf(workspace)}_`);
   if (verb.startsWith('stack ') || step === '^C' || isEdit(step)) return isOfProject;
@@ -64,11 +70,64 @@ function mayChange(turn: Turn, service: string): boolean {
 function changesOnlyWhatItNames(turn: Turn, { before, after }: Outcome): Finding[] {
   return before.containers.flatMap((one) => {
     const now = after.containers.find(({ id }) => id === one.id);
-    const isKept = now?.startedAt === one.startedAt && now.state === one.state;
-    if (one.state !== 'serving' || isKept || mayChange(turn, one.service)) return [];
-    const how = now === undefined ? 'removed' : now.state === 'serving' ? 'restarted' : now.state;
+    const how = changeOf(one, now);
+    if (how === null || mayChange(turn, one.service)) return [];
     return [{ aspect: 'law 1', service: one.service, text: `it was not named, and is ${how}` }];
   });
+}
+
+/** What has happened to a container that was serving or stopped, or null. */
+function changeOf(former: Container, now: Container | undefined): string | null {
+  const isStopped = !former.isTask && (former.state === 'stopped' || former.state === 'created');
+  if (isStopped) return now?.state === 'serving' ? 'started' : null;
+  if (former.state !== 'serving') return null;
+  if (now?.state !== 'serving') return now?.state ?? 'removed';
+  if (now.startedAt !== former.startedAt) return 'restarted';
+  return now.policy === former.policy ? null : `left with the restart policy "${now.policy}"`;
+}
+
+/** Law 1, with the rule of `depends_on`: no new container starts if the version that it waits for can't work. */
+function waitsForDependencies(turn: Turn, { before, after }: Outcome): Finding[] {
+  const { step, workspace } = turn;
+  if (verbOf(step) !== 'compose up' || /--no-deps|--no-recreate/.test(step)) return [];
+  const { services } = checkoutOf(workspace).model;
+  const failsToWait = ([name, { condition, required }]: [string, any]): boolean =>
+    required !== false &&
+    /healthy|completed/.test(condition) &&
+    services[name]?.profiles === undefined &&
+    services[name]?.deploy?.replicas !== 0 &&
+    !step.includes(`${name}=0`) &&
+    isBroken(JSON.stringify(services[name] ?? ''));
+  return after.containers
+    .filter(({ id, state }) => state !== 'created' && !before.containers.some((one) => one.id === id))
+    .filter(({ service }) =>
+      Object.entries(services[service.replace(/^[^_]+_/, '')]?.depends_on ?? {}).some(failsToWait),
+    )
+    .map(({ service }) => ({
+      aspect: 'law 1',
+      service,
+      text: 'it has started, although its dependency has failed',
+    }));
+}
+
+/** Law 2: a dry run says what the run will do. It can't know the result of a build or a pull. */
+function wasForetold({ step, ours, rehearsal, workspace }: Turn): Finding[] {
+  if (rehearsal === undefined || /--build|--pull/.test(step)) return [];
+  if (/pull_policy/.test(JSON.stringify(checkoutOf(workspace).model))) return [];
+  const told = ({ code, progress = [], stderr }: Outcome): string =>
+    code === 0
+      ? [...new Set([...progress, ...(stderr.match(/^WARN [A-Z_]+/gm) ?? [])])].sort().join(', ') ||
+        'no change'
+      : 'an error';
+  // A version may fail in ways that only its run shows.
+  if (told(rehearsal) === told(ours) || (ours.code !== 0 && hasBrokenVersion(workspace))) return [];
+  return [
+    {
+      aspect: 'law 2',
+      service: '',
+      text: `the dry run has ${told(rehearsal)}; the run has ${told(ours)}`,
+    },
+  ];
 }
 
 /** Law 2: exit code 0 means that it has happened. */
@@ -124,19 +183,27 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
   const { model, override, files } = checkoutOf(workspace);
   const name = service.replace(/^[^_]+_/, '');
   const { environment, image, build, env_file, secrets, configs, deploy } = model.services[name];
-  const isPulled = step.includes('--pull always') || (isStack && !step.includes('--resolve-image'));
+  const isPulled =
+    step.includes('--pull always') || (isStack && !/--resolve-image (?:changed|never)/.test(step));
   const requested = {
     VERSION: environment?.VERSION ?? 1,
-    EXTRA: override[name]?.environment.EXTRA,
+    EXTRA: isStack && !step.includes('override') ? undefined : override[name]?.environment.EXTRA,
     FROM_FILE: env_file && files['vars.env'].split('=')[1],
     DOTENV: environment?.DOTENV && files['.env'].split('=')[1],
-    IMAGE: image === 'latest' ? (isPulled ? workspace.tag : undefined) : image,
+    IMAGE:
+      image === 'latest'
+        ? isPulled
+          ? workspace.tag
+          : undefined
+        : /^built/.test(image)
+          ? undefined
+          : image,
     '/src/version': build && step.includes('--build') ? files['src/version'] : undefined,
     '/run/secrets/token': secrets && files['token.txt'],
     '/settings': configs && files['settings.txt'],
   };
   const mustServe =
-    isSound && !environment?.JOB && deploy?.replicas !== 0 && !/--no-start|=0/.test(step);
+    isSound && !environment?.JOB && deploy?.replicas !== 0 && !/--no-start|=0|exit/.test(step);
   const own = containersOf(after, service);
   const isHeld =
     wasScaled(turn, service) ||
@@ -164,16 +231,21 @@ function mismatches(
 function stillServes(turn: Turn): Finding[] {
   const { step, workspace, ours } = turn;
   const { before, after, code } = ours;
-  const isDeployment =
-    /compose (?:--profile tools )?(?:up|run|scale|build|pull)|stack deploy|service update/.test(step);
-  const hasFailed =
-    isDeployment &&
-    (code !== 0 || (step.startsWith('s') && (hasBrokenVersion(workspace) || isBroken(step))));
+  const isToStop =
+    /^(?:\^C|compose (?:stop|kill|down|rm|pause))$/.test(verbOf(step)) || /--exit|--abort/.test(step);
+  // A detached command of Swarm ends before its version fails.
+  const failsLater =
+    isDeployment(turn) && step.startsWith('s') && (hasBrokenVersion(workspace) || isBroken(step));
+  const hasFailed = (code !== 0 && !isToStop) || failsLater;
   const mustServe = (service: string): boolean => {
     const definition = checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')];
-    if (step === 'reboot')
+    if (step === 'reboot' || step.startsWith('lose-node'))
       return containersOf(before, service).some(
-        (one) => one.state === 'serving' && /always|unless-stopped/.test(one.policy),
+        (one) =>
+          one.state === 'serving' &&
+          /always|unless-stopped/.test(one.policy) &&
+          // A container stays on the node that has its data.
+          (step === 'reboot' || Object.keys(one.data).length === 0),
       );
     return (
       hasFailed &&
@@ -198,7 +270,7 @@ function stillServes(turn: Turn): Finding[] {
 function mayStayDown(
   { step, ours }: Turn,
   service: string,
-  { deploy, volumes, volumes_from }: any,
+  { deploy, healthcheck, volumes, volumes_from }: any,
 ): boolean {
   if (deploy?.replicas === 0 || /=0|--replicas 0|--no-start/.test(step)) return true;
   const hasBrokenContainer = ours.after.containers.some(
@@ -206,6 +278,9 @@ function mayStayDown(
   );
   return (
     hasBrokenContainer &&
-    (deploy?.update_config !== undefined || volumes !== undefined || volumes_from !== undefined)
+    (deploy?.update_config !== undefined ||
+      healthcheck === undefined ||
+      volumes !== undefined ||
+      volumes_from !== undefined)
   );
 }

@@ -1,103 +1,91 @@
-import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { home } from '../../e2e/product/world.ts';
-import { recorded } from '../records.ts';
-import type { Step } from '../steps.ts';
-import type { Kind } from './edits.ts';
-import { type Failure, judge, kindOf, type Verdict } from './judge.ts';
-import { playOnDocker, type Reference } from './reference.ts';
-import { failureText, stepsUpTo, transcriptOf, warningsOf } from './report.ts';
-import { shorten } from './shorten.ts';
-import { dockerStage, flotillaStage, type Stage } from './stages.ts';
+import type { Order, Summary } from './job.ts';
 import { storyOf } from './story.ts';
 
 // Plays stories on Docker and on Flotilla, and prints where Flotilla fails. See ../README.md.
 
-const {
-  STORIES,
-  SEED = '1',
-  SEEDS = '100',
-  MINUTES = 'Infinity',
-  MINIMIZE = '1',
-  STEPS = '',
-  RELEASE = '',
-  KEEP = '',
-} = process.env;
-if (STORIES !== 'compose' && STORIES !== 'swarm') throw new Error('STORIES must be compose or swarm');
-const kind: Kind = STORIES;
-const beganMs = performance.now();
-let endMs = beganMs + Number(MINUTES) * 60_000;
-const stories: (readonly [name: string, steps: readonly Step[]])[] =
+const { STORIES: kind, SEED = '1', SEEDS = '100', JOBS = '1', MINUTES = 'Infinity' } = process.env;
+const { STEPS = '', RELEASE = '' } = process.env;
+if (kind !== 'compose' && kind !== 'swarm') throw new Error('STORIES must be compose or swarm');
+const beganMs = Date.now();
+let endMs = beganMs + Math.min(Number(MINUTES), 1e6) * 60_000;
+const seeds = SEED.includes(',')
+  ? SEED.split(',').map(Number)
+  : Array.from({ length: Number(SEEDS) }, (_, index) => Number(SEED) + index);
+const stories: Pick<Order, 'name' | 'steps'>[] =
   STEPS === ''
-    ? Array.from({ length: Number(SEEDS) }, (_, index) => Number(SEED) + index).map((seed) => [
-        `SEED=${seed}`,
-        storyOf(kind, seed),
-      ])
-    : STEPS.split('|').map((steps) => ['STEPS', steps.trim().split(/\s*;\s*/)]);
-const counts = { passed: 0, failed: 0, turns: 0, compared: 0 };
+    ? seeds.map((seed) => ({ name: `SEED=${seed}`, steps: storyOf(kind, seed) }))
+    : STEPS.split('|').map((steps) => ({ name: 'STEPS', steps: steps.trim().split(/\s*;\s*/) }));
+const summaries: Summary[] = [];
 const kinds = new Set<string>();
-const warnings: ReturnType<typeof warningsOf> = [];
 
-// Ctrl-C ends the run after the present story, so that no daemon is left.
+// Ctrl-C ends the run after the present stories, so that no daemon is left.
 process.on('SIGINT', () => (endMs = 0));
-await using opened = new AsyncDisposableStack();
-const command =
+const release =
   RELEASE === ''
-    ? undefined
-    : execFileSync(join(home, 'scripts/build-release.sh'), [RELEASE], { encoding: 'utf8' }).trim();
-const flotilla = await flotillaStage(opened, kind, command);
-let docker: Promise<Stage> | undefined;
-for (const [name, steps] of stories) if (performance.now() < endMs) await check(name, steps);
-for (const [code, all] of Map.groupBy(warnings, (one) => one.code))
-  console.log(`${all.length} × ${code} where Docker doesn't warn, such as: ${all[0].line}`);
-const minutes = ((performance.now() - beganMs) / 60_000).toFixed(1);
-console.log(
-  `${counts.turns} steps judged in ${minutes} minutes, ${counts.compared} of them compared with Docker; ${kinds.size} kinds of findings`,
-);
-console.log(`${counts.passed} passed, ${counts.failed} failed`);
-process.exitCode = counts.failed === 0 ? 0 : 1;
+    ? []
+    : [execFileSync(join(home, 'scripts/build-release.sh'), [RELEASE], { encoding: 'utf8' }).trim()];
+await Promise.all(Array.from({ length: Math.min(Number(JOBS), stories.length) }, keepBusy));
+printTotals();
+process.exitCode = summaries.every((one) => one.hasPassed) ? 0 : 1;
 
-function referenceOf(steps: readonly Step[]): Promise<Reference> {
-  return recorded([kind, steps], async () =>
-    playOnDocker(await (docker ??= dockerStage(opened, kind)), kind, steps),
+/** Gives one story after another to a job. A job that has broken down fails its story, and is replaced. */
+async function keepBusy(): Promise<void> {
+  const hasWork = (): boolean => stories.length > 0 && Date.now() < endMs;
+  while (hasWork()) {
+    const argv = [process.execPath, join(import.meta.dirname, 'job.ts'), `${kind}`, ...release];
+    const job = spawn(join(home, 'scripts/isolated.sh'), argv, {
+      detached: true,
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    const ended = once(job, 'close');
+    const answers = createInterface(job.stdout)[Symbol.asyncIterator]();
+    for (let isSound = true; isSound && hasWork();) {
+      const [story] = stories.splice(0, 1);
+      job.stdin.write(`${JSON.stringify({ ...story, knownKinds: [...kinds], endMs })}\n`);
+      const { done, value } = await answers.next();
+      isSound = done !== true;
+      note(isSound ? JSON.parse(value) : breakdownOf(story.name));
+    }
+    job.stdin.end();
+    await ended;
+  }
+}
+
+function breakdownOf(name: string): Summary {
+  const text = `FAILED ${name}: the job has ended with the error above`;
+  return { hasPassed: false, text, kinds: [], warnings: [], turns: 0, compared: 0, costs: {} };
+}
+
+function note(summary: Summary): void {
+  summaries.push(summary);
+  for (const one of summary.kinds) kinds.add(one);
+  console.log(summary.text);
+}
+
+function printTotals(): void {
+  const sum = (of: (one: Summary) => number): number => summaries.reduce((all, one) => all + of(one), 0);
+  const warnings = summaries.flatMap((one) => one.warnings);
+  for (const [code, all] of Map.groupBy(warnings, (one) => one.code))
+    console.log(`${all.length} × ${code} where Docker doesn't warn, such as: ${all[0].line}`);
+  for (const engine of ['Docker', 'Flotilla'] as const) {
+    const count = sum((one) => Number(engine in one.costs));
+    const mean = (key: 'wallMs' | 'processorMs'): string =>
+      (sum((one) => one.costs[engine]?.[key] ?? 0) / count / 1000).toFixed(1);
+    if (count > 0)
+      console.log(
+        `a story on ${engine}: ${mean('wallMs')} s, ${mean('processorMs')} s of processor time`,
+      );
+  }
+  const minutes = ((Date.now() - beganMs) / 60_000).toFixed(1);
+  console.log(
+    `${sum((one) => one.turns)} steps judged in ${minutes} minutes, ` +
+      `${sum((one) => one.compared)} of them compared with Docker; ${kinds.size} kinds of findings`,
   );
-}
-
-async function play(steps: readonly Step[]): Promise<Verdict> {
-  return judge(flotilla, steps, await referenceOf(steps));
-}
-
-async function check(name: string, steps: readonly Step[]): Promise<void> {
-  const { failures, turns, compared } = await play(steps);
-  counts[failures.length === 0 ? 'passed' : 'failed'] += 1;
-  counts.turns += turns.length;
-  counts.compared += compared;
-  warnings.push(...warningsOf(turns));
-  if (STEPS !== '') console.log(transcriptOf(turns));
-  console.log(`${failures.length === 0 ? 'passed' : 'FAILED'} ${name}`);
-  if (KEEP !== '' && failures.length === 0) {
-    const story = { kind, steps, reference: await referenceOf(steps) };
-    writeFileSync(join(import.meta.dirname, 'kept', `${KEEP}.json`), `${JSON.stringify(story)}\n`);
-  }
-  for (const ofTurn of Map.groupBy(failures, (one) => one.turn).values()) {
-    const isNew = !kinds.has(kindOf(ofTurn[0]));
-    for (const one of ofTurn) kinds.add(kindOf(one));
-    console.log(failureText(isNew && MINIMIZE !== '0' ? await shortened(ofTurn) : ofTurn));
-  }
-}
-
-async function shortened(failures: readonly Failure[]): Promise<readonly Failure[]> {
-  const [first] = failures;
-  let shortest = failures;
-  await shorten(stepsUpTo(first.turn), async (steps) => {
-    if (performance.now() > endMs) return false;
-    const atEnd = (await play(steps)).failures.filter(
-      ({ turn }) => turn.earlier.length === steps.length - 1,
-    );
-    const isSame = atEnd.some((one) => one.aspect === first.aspect && one.service === first.service);
-    if (isSame) shortest = atEnd;
-    return isSame;
-  });
-  return shortest;
+  const passed = sum((one) => Number(one.hasPassed));
+  console.log(`${passed} passed, ${summaries.length - passed} failed`);
 }

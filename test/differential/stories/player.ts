@@ -3,17 +3,20 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Ran, runProcess } from '../../run-process.ts';
+import { signalIfThere } from '../../processes.ts';
 import type { Step } from '../steps.ts';
+import { pauseSince, stretched, untilIdle } from './load.ts';
 import { repository } from './registry.ts';
-import { markData, type Scene, sceneOf } from './scene.ts';
+import { type Container, markData, type Scene, sceneOf, unmarked } from './scene.ts';
 import type { Stage } from './stages.ts';
 import { checkoutOf, edited, emptyWorkspace, filesOf, isEdit, type Workspace } from './workspace.ts';
 
-export type Result = Pick<Ran, 'code' | 'stderr'>;
+/** `progress` has the lines about containers, such as `app-web-1 Recreated`. */
+export type Result = Pick<Ran, 'code' | 'stderr'> & { readonly progress?: readonly string[] };
 
 const commandMs = 45_000;
 /** A command in the background has done its work if it prints nothing for this long. */
-const silenceMs = 2000;
+const silenceMs = 1500;
 const nothing: Result = { code: 0, stderr: '' };
 
 /** Plays the steps of one story on a stage. */
@@ -31,6 +34,7 @@ export class Player {
     await stage.clear();
     await stage.api.ok('POST', `/images/create?fromImage=${repository}&tag=1`);
     rmSync(stage.pathOf(''), { recursive: true, force: true });
+    stage.registry.clear();
     stage.registry.moveTag(emptyWorkspace.tag);
     return new Player(stage);
   }
@@ -51,14 +55,15 @@ export class Player {
       await this.#stage.events[step]?.();
       return nothing;
     }
-    const before = await this.look();
+    const before = /@|^interrupt /.test(step) ? await this.look() : { containers: [], volumes: [] };
+    if (step.startsWith('end-process ')) return this.#endProcess(before, step.replace(/.*@/, ''));
     const args = step
       .replace(/^interrupt | &$/, '')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service))
       .split(' ');
     const child = this.#stage.start(this.#workspace.cwd, args);
     const ended = runProcess(() => child, {
-      timeoutMs: step.endsWith(' &') ? 4 * commandMs : commandMs,
+      timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),
     });
     if (!/^interrupt | &$/.test(step)) return resultOf(await ended);
     this.#background = { child, ended };
@@ -66,7 +71,7 @@ export class Player {
       stream?.on('data', () => (this.#lastOutputMs = performance.now()));
     if (step.endsWith(' &')) return this.#untilSilent();
     const idsOf = ({ containers }: Scene): string => containers.map((one) => one.id).join();
-    while (isRunning(child) && idsOf(await this.look()) === idsOf(before)) await setTimeout(30);
+    while (isRunning(child) && idsOf(await this.look()) === idsOf(before)) await setTimeout(80);
     return this.interrupt();
   }
 
@@ -76,6 +81,7 @@ export class Player {
 
   /** Marks the data, and returns the scene with which the next step begins. */
   async endStep(scene: Scene, index: number): Promise<Scene> {
+    if (unmarked(scene).length === 0) return scene;
     markData(scene, `from step ${index + 1}`);
     return this.look();
   }
@@ -89,11 +95,21 @@ export class Player {
     return resultOf(await ended);
   }
 
-  async #untilSilent(): Promise<Result> {
+  /** Kills a container's process behind the engine's back, and waits until the engine has dealt with that. */
+  async #endProcess({ containers }: Scene, service: string): Promise<Result> {
+    const victim = containers.find((one) => one.service === service && one.state === 'serving');
+    if (victim === undefined) return nothing;
+    signalIfThere(victim.pid, 'SIGKILL');
+    const isPending = ({ id, pid, state }: Container): boolean =>
+      id === victim.id && (pid === victim.pid || state === 'crashing');
     const beganMs = performance.now();
-    const isBusy = (nowMs: number): boolean =>
-      nowMs < Math.max(beganMs, this.#lastOutputMs) + silenceMs && nowMs < beganMs + 15_000;
-    while (isBusy(performance.now())) await setTimeout(100);
+    do await pauseSince(beganMs);
+    while ((await this.look()).containers.some(isPending) && performance.now() < beganMs + commandMs);
+    return nothing;
+  }
+
+  async #untilSilent(): Promise<Result> {
+    await untilIdle(silenceMs, (sinceMs) => this.#lastOutputMs < sinceMs);
     return nothing;
   }
 
@@ -114,11 +130,15 @@ function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;
 }
 
-/** Without the lines of progress, which would fill the records. */
-function resultOf({ code, stderr }: Ran): Result {
+/** Keeps little of the lines of progress, which would fill the records. */
+function resultOf({ code, stdout, stderr }: Ran): Result {
   return {
     code,
-    stderr: stderr.replace(/^(?: (?:Container|Network|Volume) |#\d+ | [\da-f]{12} ).*\n/gm, ''),
+    progress: `${stdout}${stderr}`.match(/(?<=Container )\S+ +(?:Recreated|Removed|Stopped)/g) ?? [],
+    stderr: stderr.replace(
+      /^(?: (?:DRY-RUN MODE - +)?(?:Container|Network|Volume) |#\d+ | [\da-f]{12} ).*\n/gm,
+      '',
+    ),
   };
 }
 

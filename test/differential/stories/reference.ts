@@ -1,8 +1,8 @@
-import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { DockerClient } from '../../docker/client.ts';
 import type { Step } from '../steps.ts';
 import type { Kind } from './edits.ts';
+import { pauseSince, stretched } from './load.ts';
 import { Player, type Result } from './player.ts';
 import type { Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
@@ -58,12 +58,17 @@ async function sceneAtRest(
   player: Player,
   isEngineAtRest: () => Promise<boolean> | boolean,
 ): Promise<Scene> {
-  const deadlineMs = performance.now() + restMs;
-  for (let calm = 0; ; await setTimeout(150)) {
+  const beganMs = performance.now();
+  const isLate = (): boolean => performance.now() > beganMs + stretched(restMs);
+  for (let calm = 0; ; await pauseSince(calm === 0 ? beganMs : performance.now())) {
+    if (!(await isEngineAtRest()) && !isLate()) {
+      calm = 0;
+      continue;
+    }
     const scene = await player.look();
     const isStarting = scene.containers.some((one) => one.state === 'starting' && !one.isTask);
-    calm = !isStarting && (await isEngineAtRest()) ? calm + 1 : 0;
-    if (calm === 2 || performance.now() > deadlineMs) return scene;
+    calm = isStarting ? 0 : calm + 1;
+    if (calm === 2 || isLate()) return scene;
   }
 }
 
@@ -82,12 +87,12 @@ async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
     const isUpdated = (task: any): boolean =>
       isDeepStrictEqual({ ...task.Spec, Runtime: 'container' }, Spec.TaskTemplate) &&
       task.Status.State === 'running';
+    const hasNoNode = ({ Status }: any): boolean =>
+      Status.State === 'pending' && Status.Err !== undefined;
+    const wanted = own.filter(isWanted);
     // An update watches its last task for five more seconds, in which one that runs by now doesn't fail.
-    if (
-      /^(?:updating|rollback_started)$/.test(UpdateStatus?.State) &&
-      !own.filter(isWanted).every(isUpdated)
-    )
-      return false;
+    const isUpdating = /^(?:updating|rollback_started)$/.test(UpdateStatus?.State);
+    if (isUpdating && !wanted.every(isUpdated) && !wanted.some(hasNoNode)) return false;
     const hasFailed = (task: any): boolean =>
       own.some(
         ({ Spec: tried, Status }) =>
@@ -96,10 +101,10 @@ async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
             Status.State === 'rejected' ||
             Status.State === 'complete'),
       );
-    return own.filter(isWanted).every((task) => {
-      const { State, Err, ContainerStatus } = task.Status;
+    return wanted.every((task) => {
+      const { State, ContainerStatus } = task.Status;
       const runs = State === 'running' && running.some((one) => one.Id === ContainerStatus.ContainerID);
-      return runs || hasFailed(task) || (State === 'pending' && Err !== undefined);
+      return runs || hasFailed(task) || hasNoNode(task);
     });
   };
   return !running.some(isLeaving) && services.every(isSettled);

@@ -7,7 +7,7 @@ import { layerOf } from '../../bench/pair.ts';
 import { addImage, startFakeRegistry } from '../../fakes/registry.ts';
 
 const port = 5999;
-/** Its tags are `1`, `2`, `crash`, `sick`, and `latest`, which a story moves. */
+/** Its tags are `1`, `2`, `crash`, `sick`, `latest`, which a story moves, and `built-web` after a push. */
 export const repository = `127.0.0.1:${port}/app`;
 
 /** What each container runs. It crashes or stays unhealthy if its variables, its image or its source say so. */
@@ -17,7 +17,11 @@ case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in *crash*) exit 3;; *sic
 [ -z "$JOB" ] || exit 0
 exec httpd -f -h /tmp -p \${PORT:-80}`;
 
-export type Registry = { readonly moveTag: (version: string) => void };
+export type Registry = {
+  readonly moveTag: (version: string) => void;
+  /** Forgets the tags that a story has pushed. */
+  readonly clear: () => void;
+};
 
 /** `network`: the prefix of commands that run in the network of the engine. */
 export async function startRegistry(
@@ -38,7 +42,13 @@ export async function startRegistry(
     const upstream = connect(Number(new URL(registry.url).port), '127.0.0.1');
     pipeline(client.unref(), upstream.unref(), client, () => undefined);
   });
-  return { moveTag: (version) => add('latest', version) };
+  return {
+    moveTag: (version) => add('latest', version),
+    clear: () => {
+      for (const name of registry.manifests.keys())
+        if (name.startsWith('app:built-')) registry.manifests.delete(name);
+    },
+  };
 }
 
 /** A process in that network opens the port, and hands it over. */

@@ -1,3 +1,4 @@
+import { execFile } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -27,6 +28,8 @@ export type Container = {
   /** What a running container reads in its files, and the marks in its volumes, by path. */
   readonly files: Readonly<Record<string, string>>;
   readonly data: Readonly<Record<string, string>>;
+  /** The other settings that a story changes, as the process has them. */
+  readonly settings: Readonly<Record<string, string>>;
   readonly networks: readonly string[];
   readonly ports: readonly string[];
 };
@@ -38,7 +41,14 @@ export type Scene = {
   readonly volumes: readonly string[];
 };
 
-const shownFiles = ['/src/version', '/bind/version', '/file', '/run/secrets/token', '/settings'];
+const shownFiles = [
+  '/src/version',
+  '/bind/version',
+  '/file',
+  '/run/secrets/token',
+  '/settings',
+  '/tmp/copied',
+];
 const dataDirs = ['/data', '/anonymous', '/scratch'];
 
 /** Reads through /proc what the containers see, which costs far less than `exec`. */
@@ -83,6 +93,7 @@ function containerOf(inspected: any): Container {
       (pid === 0 ? [] : shownFiles).map((path) => [path, read(path)]).filter(([, one]) => one !== ''),
     ),
     data: Object.fromEntries(dirs.map((dir) => [dir, read(`${dir}/mark`) || 'empty'])),
+    settings: pid === 0 ? {} : settingsOf(pid, inspected),
     networks: Object.keys(NetworkSettings.Networks ?? {})
       .filter((one) => one !== 'ingress')
       .sort(),
@@ -96,6 +107,31 @@ function containerOf(inspected: any): Container {
   };
 }
 
+/** Leaves out each setting that has its default. */
+function settingsOf(pid: number, { Config, HostConfig }: any): Container['settings'] {
+  const find = (file: string, pattern: RegExp): string | undefined =>
+    pattern.exec(readOfProcess(pid, file))?.[1];
+  const all = {
+    user: find('status', /^Uid:\s+(1000)/m),
+    group: find('status', /^Groups:.*\b(50)\b/m),
+    capabilities: find('status', /^CapBnd:\s+0*(?!0|a80425fb)(\w+)/m),
+    hostname: find('environ', /HOSTNAME=(box)/),
+    directory: find('environ', /\bPWD=(\/var)/),
+    files: find('limits', /open files\s+(512) /),
+    score: find('oom_score_adj', /^(100)$/m),
+    host: find('root/etc/hosts', /^(\S+)\s+extra$/m),
+    resolver: find('root/etc/resolv.conf', /^options.*(attempts:4)/m),
+    image: find('root/image/etc/passwd', /^(root)/),
+    tier: Config.Labels?.tier,
+    memory: HostConfig.Memory,
+    cpus: HostConfig.NanoCpus || HostConfig.CpuQuota * 10_000,
+    pids: HostConfig.PidsLimit,
+  };
+  return Object.fromEntries(
+    Object.entries(all).flatMap(([key, one]) => (one ? [[key, String(one)]] : [])),
+  );
+}
+
 function stateOf({ State, RestartCount }: any): Container['state'] {
   const { Status, Health, ExitCode, Pid } = State;
   if (Status === 'created' || Status === 'paused') return Status;
@@ -106,16 +142,37 @@ function stateOf({ State, RestartCount }: any): Container['state'] {
   return Health?.Status === 'starting' || Health?.Status === 'unhealthy' ? Health.Status : 'serving';
 }
 
-/** Writes this mark into each volume that has none, so that later scenes show which data a container has. */
-export function markData({ containers }: Scene, mark: string): void {
-  for (const { pid, data, state } of containers)
-    for (const dir of Object.keys(data).filter((one) => state === 'serving' && data[one] === 'empty'))
-      try {
-        writeFileSync(`/proc/${pid}/root${dir}/mark`, mark, { flag: 'wx' });
-      } catch (error) {
-        // The mount is read-only, another container shares it, or the container has ended.
-        if (!/^(?:EROFS|EEXIST|ENOENT|ESRCH)$/.test(error.code)) throw error;
-      }
+/** The places of running containers that have no mark yet. A named volume may belong to several services. */
+export function unmarked({ containers }: Scene): { readonly path: string; readonly name: string }[] {
+  return containers.flatMap(({ pid, data, state, service }) =>
+    Object.keys(data)
+      .filter((dir) => state === 'serving' && data[dir] === 'empty')
+      .map((dir) => ({
+        path: `/proc/${pid}/root${dir}/mark`,
+        name: dir === '/anonymous' ? `anonymous data of ${service}` : dir.slice(1),
+      })),
+  );
+}
+
+/** Writes a mark into each volume that has none, so that later scenes show which data a container has. */
+export function markData(scene: Scene, mark: string): void {
+  for (const { path, name } of unmarked(scene))
+    try {
+      writeFileSync(path, `${name} ${mark}`, { flag: 'wx' });
+    } catch (error) {
+      // The mount is read-only, another container shares it, or the container has ended.
+      if (!/^(?:EROFS|EEXIST|ENOENT|ESRCH)$/.test(error.code)) throw error;
+    }
+}
+
+/** The name of the service that answers when this container asks for a host, or ''. */
+export function answerTo({ pid }: Container, host: string): Promise<string> {
+  const args = ['-t', `${pid}`, '-n', '-m', '-r', '-w', '/bin/wget', '-qO-', `http://${host}/`];
+  return new Promise((resolve) =>
+    execFile('nsenter', args, { timeout: 3000, env: { PATH: process.env['PATH'] } }, (_, stdout) =>
+      resolve(stdout.trim()),
+    ),
+  );
 }
 
 /** The name of the service that answers on this port of loopback, or ''. */

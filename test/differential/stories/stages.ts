@@ -1,5 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { instanceOf } from '../../../src/membership/identity.ts';
 import { layerOf } from '../../bench/pair.ts';
 import { startDocker } from '../../bench/peers/docker.ts';
 import { type DockerClient, dockerClient } from '../../docker/client.ts';
@@ -19,10 +21,13 @@ export type Stage = {
   readonly start: (dir: string, args: readonly string[]) => ChildProcess;
   /** The steps that only Flotilla plays. */
   readonly events: Readonly<Record<string, () => Promise<unknown>>>;
+  /** Only for Flotilla: the marks in all volumes, also in those that no container uses. */
+  readonly marks?: () => string[];
   /** Removes all that a story has made. */
   readonly clear: () => Promise<void>;
 };
 
+const composePlugin = '/usr/libexec/docker/cli-plugins/docker-compose';
 const clientOptions = { isValidated: false };
 
 export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Promise<Stage> {
@@ -41,10 +46,14 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
     registry: await startRegistry(opened, docker.network),
     pathOf: (dir) => docker.folder(join('story', dir)),
     start: (dir, args) => {
-      const [file, ...rest] = [...docker.enter(join('story', dir)), 'docker', ...detached(args)];
+      // Through `docker`, Compose would be started twice.
+      const argv =
+        args[0] === 'compose' ? [composePlugin, ...args.slice(1)] : ['docker', ...detached(args)];
+      const [file, ...rest] = [...docker.enter(join('story', dir)), ...argv];
       return spawn(file, rest, {
         detached: true,
-        env: { PATH: process.env['PATH'], HOME: '/root', ...thrifty },
+        // With Bake, each build would start two more programs.
+        env: { PATH: process.env['PATH'], HOME: '/root', COMPOSE_BAKE: 'false', ...thrifty },
       });
     },
     events: {},
@@ -78,9 +87,19 @@ export async function flotillaStage(
     pathOf,
     start: (dir, args) => spawn(flotilla, args, { detached: true, cwd: pathOf(dir), env: world.env }),
     events: {
-      reboot: () => world.reboot().then(wake),
+      reboot: async () => {
+        await world.killDaemon();
+        // With cgroup v1, a paused process would survive SIGKILL.
+        const instance = instanceOf(join(world.dir, 'root'));
+        for (const file of globSync(`/sys/fs/cgroup/freezer/flotilla-${instance}/*/freezer.state`))
+          if (readFileSync(file, 'utf8') !== 'THAWED\n') writeFileSync(file, 'THAWED');
+        await world.reboot();
+        await wake();
+      },
       'restart-daemon': () => world.killDaemon().then(wake),
     },
+    marks: () =>
+      globSync(join(world.dir, 'root/{,*/}volumes/*/*/mark')).map((path) => readFileSync(path, 'utf8')),
     clear: async () => {
       for (const { Name } of JSON.parse(
         (await world.ok(['compose', 'ls', '--all', '--format', 'json'])).stdout,
@@ -97,34 +116,31 @@ export async function flotillaStage(
 }
 
 async function removeAll({ ok, send }: DockerClient, kind: Kind): Promise<void> {
-  const removeEach = async (path: string, names: readonly string[], query = ''): Promise<number> => {
-    await Promise.all(names.map((name) => send('DELETE', `/${path}/${name}${query}`)));
-    return names.length;
+  const removeEach = async (path: string, names: readonly string[], query = ''): Promise<string[]> => {
+    const answers = await Promise.all(names.map((name) => send('DELETE', `/${path}/${name}${query}`)));
+    return names.map((name, index) => `${path}/${name} ${answers[index].text}`);
   };
   const idsOf = async (path: string): Promise<string[]> =>
     (await ok('GET', path)).map((one) => one.ID ?? one.Id);
-  const removeOnce = async (): Promise<number> => {
-    let found = 0;
+  const removeOnce = async (): Promise<string[]> => {
+    const found: string[] = [];
     if (kind === 'swarm')
       for (const path of ['services', 'secrets', 'configs'])
-        found += await removeEach(path, await idsOf(`/${path}`));
-    found += await removeEach('containers', await idsOf('/containers/json?all=1'), '?force=1&v=1');
-    found += await removeEach(
-      'volumes',
-      ((await ok('GET', '/volumes')).Volumes ?? []).map((one) => one.Name),
+        found.push(...(await removeEach(path, await idsOf(`/${path}`))));
+    found.push(
+      ...(await removeEach('containers', await idsOf('/containers/json?all=1'), '?force=1&v=1')),
     );
-    const networks = (await ok('GET', '/networks')).filter((one) =>
-      /^(?:app_|other_|shared)/.test(one.Name),
+    const volumes = ((await ok('GET', '/volumes')).Volumes ?? []).map((one) => one.Name);
+    const networks = (await ok('GET', '/networks')).flatMap(({ Id, Name }) =>
+      /^(?:app_|other_|shared)/.test(Name) ? Id : [],
     );
-    return (
-      found +
-      (await removeEach(
-        'networks',
-        networks.map((one) => one.Id),
-      ))
-    );
+    return [
+      ...found,
+      ...(await removeEach('volumes', volumes)),
+      ...(await removeEach('networks', networks)),
+    ];
   };
-  await eventually(removeOnce, (found) => found === 0);
+  await eventually(removeOnce, (found) => found.length === 0);
   // The image of the tag `1` stays, so that its layer isn't pulled for each story.
   for (const { Id, RepoTags } of await ok('GET', '/images/json')) {
     const tags: string[] = RepoTags ?? [];

@@ -1,7 +1,6 @@
 export type EditName =
   | 'variable'
   | 'content'
-  | 'breakage'
   | 'handOver'
   | 'addition'
   | 'renaming'
@@ -9,54 +8,114 @@ export type EditName =
   | 'declaration'
   | 'key';
 
+export type EpisodeName =
+  | 'release'
+  | 'failure'
+  | 'undo'
+  | 'pause'
+  | 'turns'
+  | 'move'
+  | 'foreground'
+  | 'rehearsal'
+  | 'accident'
+  | 'command';
+
 /**
  * What a story mostly draws. A fault needs several steps about the same thing, which even draws would rarely
  * bring together.
  */
 export type Theme = {
-  /** Most services have these keys. `job`, `build` and `latest` stand for kinds of services. */
+  /** Most services have these keys. `migration`, `tests`, `build` and `latest` stand for kinds of services. */
   readonly keys: RegExp;
+  readonly episodes: readonly EpisodeName[];
   readonly edits: readonly EditName[];
   readonly commands: RegExp;
 };
 
-export const themes: readonly Theme[] = [
-  {
-    keys: /job|depends_on|restart$/,
-    edits: ['breakage', 'breakage', 'variable'],
-    commands: /run|start|stop|rollback/,
-  },
-  {
-    keys: /healthcheck|depends_on|restart$/,
-    edits: ['breakage', 'breakage', 'variable'],
-    commands: /run|start|kill|rollback/,
-  },
-  {
-    keys: /ports|healthcheck/,
-    edits: ['handOver', 'handOver', 'renaming', 'key'],
-    commands: /-P|publish|-p |stop|start/,
-  },
-  {
-    keys: /networks/,
-    edits: ['declaration', 'declaration', 'key'],
-    commands: /network|run|down|stop|stack rm/,
-  },
-  {
-    keys: /volumes$/,
-    edits: ['declaration', 'key', 'renaming', 'removal'],
-    commands: /-v|-V|volume|mount|down| rm/,
-  },
-  { keys: /latest|build/, edits: ['content'], commands: /pull|build|image|rmi|--force|rollback/ },
-  {
-    keys: /secrets|configs|env_file/,
-    edits: ['content', 'content', 'key'],
-    commands: /secret|config|restart|run|rollback/,
-  },
-  { keys: /build|watch/, edits: ['content', 'breakage'], commands: /build|stop|kill/ },
-  { keys: /replicas|update_config/, edits: ['variable', 'key'], commands: /scale|replicas|@|rollback/ },
-  {
-    keys: /profiles|depends_on/,
-    edits: ['removal', 'renaming', 'addition', 'key'],
-    commands: /orphans|prune|down|profile| rm/,
-  },
-];
+const ports: Theme = {
+  keys: /ports|healthcheck/,
+  episodes: ['release'],
+  edits: ['handOver', 'key'],
+  commands: /-P|publish|-p |stop|start/,
+};
+const networks: Theme = {
+  keys: /networks/,
+  episodes: ['release', 'release', 'command', 'move'],
+  edits: ['declaration', 'declaration', 'key'],
+  commands: /network|run|down|stop|stack rm/,
+};
+const volumes: Theme = {
+  keys: /volumes$/,
+  episodes: ['release', 'pause', 'command'],
+  edits: ['declaration', 'key', 'renaming', 'removal'],
+  commands: /-v|-V|volume|mount/,
+};
+const images: Theme = {
+  keys: /latest|build/,
+  episodes: ['release', 'release', 'command'],
+  edits: ['content'],
+  commands: /pull|push|build|image|rmi|--force|rollback/,
+};
+const files: Theme = {
+  keys: /secrets|configs/,
+  episodes: ['release', 'undo', 'undo', 'command'],
+  edits: ['content', 'content', 'content', 'key'],
+  commands: /secret|config|restart|run|cp|exec/,
+};
+const replicas: Theme = {
+  keys: /replicas|update_config/,
+  episodes: ['release', 'undo', 'command', 'command'],
+  edits: ['variable', 'key'],
+  commands: /scale|replicas|@/,
+};
+const migrations: Theme = {
+  keys: /migration|depends_on|restart$/,
+  episodes: ['failure', 'failure', 'release', 'command'],
+  edits: ['variable'],
+  commands: /run|start|stop|rollback|@/,
+};
+const health: Theme = {
+  keys: /tests|healthcheck|depends_on|restart$/,
+  episodes: ['failure', 'failure', 'command', 'accident'],
+  edits: ['variable'],
+  commands: /run|start|kill|rollback|exit/,
+};
+
+export const themes: Readonly<Record<'compose' | 'swarm', readonly Theme[]>> = {
+  compose: [
+    ...[ports, networks, volumes, images, files, replicas, migrations, health],
+    {
+      keys: /build|watch/,
+      episodes: ['foreground', 'release'],
+      edits: ['content'],
+      commands: /build|stop|kill/,
+    },
+    {
+      keys: /profiles|volumes$/,
+      episodes: ['pause', 'pause', 'release', 'command'],
+      edits: ['removal', 'renaming', 'addition', 'key'],
+      commands: /orphans|prune|^compose down -v(?:,|$)/,
+    },
+    {
+      keys: /ports|restart$/,
+      episodes: ['turns', 'move'],
+      edits: ['variable', 'key'],
+      commands: /stop|start/,
+    },
+  ],
+  swarm: [
+    ...[ports, networks, volumes, images, files, replicas, migrations, health],
+    {
+      keys: /depends_on/,
+      episodes: ['command', 'command', 'release', 'accident'],
+      edits: ['content', 'variable'],
+      commands: /^compose/,
+    },
+    {
+      keys: /user|hostname|extra_hosts|limits/,
+      episodes: ['undo', 'undo', 'command'],
+      edits: ['variable', 'key'],
+      commands: /^service (?:update|create|scale)/,
+    },
+  ],
+};

@@ -10,6 +10,8 @@ export type Turn = {
   readonly workspace: Workspace;
   readonly docker: NonNullable<Reference[number]>;
   readonly ours: Outcome;
+  /** Flotilla's outcome of the dry run of this step, if that came right before. */
+  readonly rehearsal?: Outcome | undefined;
 };
 
 /** `aspect` is `exit`, `state`, `law 3` or the like. `service` is empty if it concerns none. */
@@ -33,11 +35,18 @@ export function serves(scene: Scene, service: string): boolean {
 
 /** `compose up`, `service update`, `kill` … */
 export function verbOf(step: Step): string {
-  const plain = step.replace('--profile tools ', '');
+  const plain = step.replace(/--profile tools |--dry-run /g, '');
   return (
     /^(?:interrupt )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
       plain,
     )?.[0] ?? ''
+  );
+}
+
+/** Whether the step gives containers another version. Under `watch`, a written file does. */
+export function isDeployment({ step }: Turn): boolean {
+  return /^(?:compose (?:up|run|create|scale|watch)|stack deploy|service (?:update|rollback)|write)$/.test(
+    verbOf(step),
   );
 }
 

@@ -107,7 +107,7 @@ export function filesOf({ model, override, files }: Checkout): Record<string, st
 
 const quickCheck = {
   test: ['CMD', 'test', '-e', '/tmp/well'],
-  interval: '3s',
+  interval: '6s',
   retries: 1,
   start_period: '1s',
   start_interval: '200ms',

@@ -1,0 +1,128 @@
+import { pick, type Step } from '../steps.ts';
+import { command, deployment, opposites, themed } from './commands.ts';
+import { breakage, chance, containerOf, type Drawing, edit, repair, someService } from './edits.ts';
+import { cleanUp, serviceChange, serviceRollback } from './swarm-commands.ts';
+import type { EpisodeName } from './themes.ts';
+import { checkoutOf } from './workspace.ts';
+
+// An episode is a few steps that belong together in a user's day. Each of its steps is drawn.
+
+/** `now` returns the drawing after the steps so far. `version` is new in this story. */
+type Episode = (now: () => Drawing, version: number) => Generator<Step>;
+
+const episodes: Readonly<Record<EpisodeName, Episode>> = {
+  release,
+  failure,
+  undo,
+  pause,
+  turns,
+  move,
+  foreground,
+  rehearsal,
+  accident,
+  command: function* (now, version) {
+    yield command(now(), version);
+  },
+};
+
+export function* episode(now: () => Drawing, version: number): Generator<Step> {
+  const { random, theme } = now();
+  const any = ['release', 'release', 'release', ...Array(6).fill('command'), ...Object.keys(episodes)];
+  yield* episodes[pick(random, chance(random, 65) ? theme.episodes : any)](now, version);
+}
+
+function* release(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind } = now();
+  for (let left = pick(random, [0, 1, 1, 1, 1, 1, 2, 2]); left > 0; left -= 1) yield* edit(now, version);
+  if (chance(random, 15)) yield command(now(), version);
+  else if (kind === 'compose' && chance(random, 8)) yield `interrupt ${deployment(now())}`;
+  else yield deployment(now());
+}
+
+/** A version fails, life goes on, and the version is mended. */
+function* failure(now: () => Drawing, version: number): Generator<Step> {
+  const { random } = now();
+  yield* breakage(now(), version);
+  yield chance(random, 80) ? deployment(now()) : command(now(), version);
+  if (chance(random, 50)) yield command(now(), version);
+  if (chance(random, 50)) yield 'reboot';
+  yield* repair(now(), version);
+  yield deployment(now());
+}
+
+/** One or two changes, perhaps a removal of what is no longer used, and the way back. */
+function* undo(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind, theme } = now();
+  if (kind === 'compose') return yield* release(now, version);
+  if (chance(random, theme.edits.includes('content') ? 80 : 40)) {
+    yield* edit(now, version);
+    yield deployment(now());
+  } else yield serviceChange(now(), version);
+  if (chance(random, theme.edits.includes('content') ? 15 : 60)) yield serviceChange(now(), version);
+  if (chance(random, theme.edits.includes('content') ? 75 : 15)) yield cleanUp(now());
+  yield serviceRollback(now());
+}
+
+/** A command, its opposite, and perhaps something in between. */
+function* pause(now: () => Drawing, version: number): Generator<Step> {
+  const { random } = now();
+  const [away, back] = themed(now(), () => opposites(now()));
+  yield away;
+  if (chance(random, 15)) yield 'reboot';
+  else if (chance(random, 30)) yield* edit(now, version);
+  yield back;
+}
+
+/** Two projects want the same ports and names, and each makes way for the other, not always in time. */
+function* turns(now: () => Drawing): Generator<Step> {
+  const { random, workspace } = now();
+  const there = `cd ${workspace.cwd === 'other' ? 'app' : 'other'}`;
+  const [away, back] = themed(now(), () => opposites(now(), ''));
+  yield* [away, there];
+  yield deployment(now());
+  const [otherAway] = opposites(now(), '');
+  const here = `cd ${workspace.cwd}`;
+  if (chance(random, 70)) yield* [here, back, there];
+  yield* [otherAway, here, back];
+}
+
+/** Work goes on in a second project, or a second checkout. */
+function* move(now: () => Drawing, version: number): Generator<Step> {
+  const { random, workspace } = now();
+  const others = ['app', 'other', 'copy/app'].filter((one) => one !== workspace.cwd);
+  yield `cd ${pick(random, others)}`;
+  if (chance(random, 50)) yield* edit(now, version);
+  yield deployment(now());
+  // There, each later deployment would only fail for the same port.
+  const isOfOther = [workspace.cwd, now().workspace.cwd].includes('other');
+  if (isOfOther && JSON.stringify(checkoutOf(workspace).model).includes('"ports"'))
+    yield `cd ${workspace.cwd}`;
+}
+
+/** A command that runs until Ctrl-C, and edits meanwhile. */
+function* foreground(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind, workspace } = now();
+  if (kind === 'swarm') return yield command(now(), version);
+  if (JSON.stringify(checkoutOf(workspace).model).includes('"watch"')) {
+    yield `compose ${pick(random, ['watch', 'watch', 'up --watch', 'watch --no-up'])} &`;
+    if (chance(random, 50)) yield `write src/version ${pick(random, ['crash', 'crash', 'unbuildable'])}`;
+    yield `write src/version ${version}`;
+  } else
+    yield `compose up${pick(random, ['', ` ${someService(now())}`, ' --abort-on-container-failure'])} &`;
+  yield '^C';
+}
+
+/** A dry run, and then the run. */
+function* rehearsal(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind } = now();
+  if (kind === 'swarm') return yield* release(now, version);
+  yield* edit(now, version);
+  const step = chance(random, 70) ? deployment(now()) : opposites(now())[0];
+  if (!/exit|--wait/.test(step)) yield step.replace('compose ', 'compose --dry-run ');
+  yield step;
+}
+
+function* accident(now: () => Drawing): Generator<Step> {
+  const crash = `end-process ${containerOf(now())}`;
+  yield pick(now().random, ['restart-daemon', 'reboot', crash, crash]);
+}
