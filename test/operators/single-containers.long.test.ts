@@ -101,6 +101,23 @@ test('`start-first` is no danger to the volume of a job', async () => {
   expect(await run(deploy)).not.toContain('WARN');
 });
 
+test.for(['was scaled to 0', 'has exited'])(
+  '`create` starts nothing in a service that %s',
+  async (how) => {
+    const { run, write, running, machines, world } = await published();
+    write({ web: { image, deploy: { replicas: how === 'has exited' ? 1 : 0 } } });
+    await run('compose up -d');
+    for (const { id } of running()) machines[0].engine.exit(id, 1);
+    await world.pass(1_000);
+    write({ web: { image, environment: { A: '1' }, deploy: { replicas: 1 } } });
+    await run('compose create');
+    await world.pass(5_000);
+    expect(running()).toHaveLength(0);
+    await run('compose start');
+    expect(running()).toHaveLength(1);
+  },
+);
+
 test('`down -v SERVICE` keeps the volumes if the file has errors', async () => {
   const { run, write, machines } = await published();
   const web = { image, volumes: ['data:/data'] };

@@ -18,7 +18,7 @@ import { checkTriggers } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
-import { isCurrent } from './facts.ts';
+import { isAtRest, isCurrent } from './facts.ts';
 import { checkDataSize, checkSize } from './stacks/application-size.ts';
 import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './updates/deployed-version.ts';
@@ -58,7 +58,8 @@ import {
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './stack-warnings.ts';
-import { isOfStack, isOnBridge } from '../../model/services/service-kinds.ts';
+import { isOneOff } from './run-once.ts';
+import { hasTriggers, isOfStack, isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
 import { checkRoutes, keptRoutePorts, removedHostWarnings } from './stacks/stack-routes.ts';
@@ -388,7 +389,8 @@ function serviceChanges(
       ? {}
       : { scalings: existing.scalings }),
     ...(composeHash === undefined ? {} : { composeHash }),
-    desired: options.noStart && (existing === undefined || wasDown) ? 'stopped' : 'running',
+    desired:
+      options.noStart && (existing === undefined || isDown(view, existing)) ? 'stopped' : 'running',
     restartCount: existing?.restartCount ?? 0,
     stopGraceMs: options.stopGraceMs,
     removeVolumes: options.renewAnonVolumes,
@@ -432,6 +434,13 @@ function serviceChanges(
   const due =
     redeploy === undefined && run === undefined ? tasks : withoutSkipped(tasks, options.services);
   return [...changes, ...wakeByDeployment(service, due, waking)];
+}
+
+/** Whether nothing of a service runs, or is due to. Others may wait for the result of a one-off service. */
+function isDown(view: View, service: ServiceObject): boolean {
+  if (service.desired !== 'running') return true;
+  if (hasTriggers(service.spec) || isOneOff(view, service)) return false;
+  return tasksOfService(view, service.id).every((task) => isAtRest(view, task));
 }
 
 /** An update to this version has begun before, and was undone before it replaced a container. */
