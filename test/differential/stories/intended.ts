@@ -1,5 +1,5 @@
 import type { Difference } from './differences.ts';
-import type { Scene } from './scene.ts';
+import type { Container, Scene } from './scene.ts';
 import { containersOf, isDeployment, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
 
@@ -109,6 +109,8 @@ export const intended: readonly Intended[] = [
     quote: 'A command for some services keeps it if others use it, and warns.',
     explains: ({ aspect }, turn) =>
       turn.ours.stderr.includes('WARN CLUSTER_NETWORK_IN_USE') ||
+      (/not connected to network|has active endpoints/.test(turn.docker.stderr) &&
+        hasEdited(turn, /^declare networks/)) ||
       (aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/)),
   },
   {
@@ -168,7 +170,7 @@ export const intended: readonly Intended[] = [
       aspect === 'identity' &&
       ours.includes('started again') &&
       isDeployment(turn) &&
-      !turn.step.includes(service.replace(/^[^_]+_/, ' ')) &&
+      (verbOf(turn.step) === 'compose run' || !turn.step.includes(service.replace(/^[^_]+_/, ' '))) &&
       JSON.stringify(checkoutOf(turn.workspace).model).includes('"restart":true'),
   },
   {
@@ -183,9 +185,54 @@ export const intended: readonly Intended[] = [
       ours.code === 0 && /already in use by service/.test(docker.stderr),
   },
   {
-    quote: 'It is refused if a secret or config of that version has been removed.',
+    quote: 'The rollback is refused if a secret or config of that version has been removed.',
     explains: (_, { step, ours }) =>
       step.includes('rollback') && ours.stderr.includes('which has been removed'),
+  },
+  {
+    quote: 'A missing external volume is an error.',
+    explains: (_, { step, ours }) =>
+      step.startsWith('stack ') && ours.stderr.includes('CLUSTER_VOLUME_NOT_FOUND'),
+  },
+  {
+    quote: 'A deployment that leaves the service as it is does not count.',
+    explains: (_, { step, earlier, docker }) => {
+      const service = /rollback (?:-d )?(\w+)$/.exec(step)?.[1];
+      if (service === undefined) return false;
+      const last = earlier.findLast(
+        (one) => one.startsWith('stack deploy') || new RegExp(`^service .*${service}`).test(one),
+      );
+      const of = (scene: Scene): string =>
+        JSON.stringify(
+          containersOf(scene, service).map((one) => [
+            one.variables,
+            one.files,
+            one.settings,
+            one.networks,
+          ]),
+        );
+      return !/--force|--limit/.test(`${last}`) && of(docker.before) === of(docker.after);
+    },
+  },
+  {
+    quote: 'The other services are deployed.',
+    explains: ({ service }, turn) => {
+      const { before, after, code } = turn.docker;
+      const isUnreached = ({ id, startedAt, state }: Container): boolean =>
+        state === 'created' ||
+        before.containers.some((one) => one.id === id && one.startedAt === startedAt);
+      const haveFailed = code !== 0 && turn.ours.code !== 0;
+      return (
+        verbOf(turn.step) === 'compose up' &&
+        haveFailed &&
+        containersOf(after, service).every(isUnreached)
+      );
+    },
+  },
+  {
+    quote: 'With `order: start-first`, the new container gets empty anonymous volumes.',
+    explains: ({ aspect }, { ours }) =>
+      aspect === 'data' && ours.stderr.includes('get empty anonymous volumes'),
   },
   {
     quote: 'They are removed too, but keep their volumes.',

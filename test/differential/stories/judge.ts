@@ -82,9 +82,11 @@ function isSame(one: Finding, other: Finding): boolean {
 
 /** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
 function isComparable(turn: Turn): boolean {
-  const isOnStack =
-    turn.step.startsWith('compose ') && turn.earlier.some((one) => one.startsWith('stack '));
-  return !isOnStack && !/^(?:reboot|interrupt )/.test(turn.step);
+  return !isComposeOnStack(turn) && !/^(?:reboot|interrupt )/.test(turn.step);
+}
+
+function isComposeOnStack({ step, earlier }: Turn): boolean {
+  return step.startsWith('compose ') && earlier.some((one) => one.startsWith('stack '));
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
@@ -110,7 +112,9 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
 }
 
 /** The data that both engines had, that a container of Docker still has, and that Flotilla has deleted. */
-function lostData({ docker, ours }: Turn, stage: Stage): Finding[] {
+function lostData(turn: Turn, stage: Stage): Finding[] {
+  const { docker, ours } = turn;
+  if (isComposeOnStack(turn)) return [];
   const marksOf = (scene: Scene, service: string): string[] =>
     containersOf(scene, service).flatMap(({ data }) =>
       Object.values(data).filter((one) => /^(?:data|anonymous) /.test(one)),

@@ -61,7 +61,9 @@ function mayChange(turn: Turn, service: string): boolean {
   if (named.length === 0 || step.includes('--remove-orphans')) return isOfProject;
   if (verb === 'compose run') {
     const isTask = containersOf(turn.ours.before, service).some((one) => one.isTask);
-    if (isTask || named.includes(service)) return false;
+    const { depends_on } = checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')] ?? {};
+    const followsOthers = JSON.stringify(depends_on ?? {}).includes('"restart":true');
+    if (isTask || (named.includes(service) && !followsOthers)) return false;
   }
   return withRelated(turn, named).has(service);
 }
@@ -159,6 +161,11 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
       faults.push('it was not restarted');
     const isIdle = own.length > 0 && own.every((one) => one.state === 'created');
     if (/^(?:compose )?(?:re)?start$/.test(verb) && isIdle) faults.push('it has not started');
+    const written = /^write src\/version (\d+)/.exec(step)?.[1];
+    const { develop, environment } = services[service.replace(/^[^_]+_/, '')] ?? {};
+    const isWatched = written !== undefined && develop?.watch !== undefined && !environment?.JOB;
+    if (isWatched && own.some((one) => one.files['/src/version'] !== written))
+      faults.push('it does not run the file that was written');
     const version = /--env-add VERSION=(\d+)/.exec(step)?.[1];
     if (version !== undefined && !hasBrokenVersion(workspace))
       faults.push(...own.flatMap((one) => mismatches(one, { VERSION: version })));

@@ -69,7 +69,15 @@ export class Player {
     this.#background = { child, ended };
     for (const stream of [child.stdout, child.stderr])
       stream?.on('data', () => (this.#lastOutputMs = performance.now()));
-    if (step.endsWith(' &')) return this.#untilSilent();
+    let isWatching = false;
+    for (const stream of [child.stdout, child.stderr])
+      stream?.on('data', (text) => (isWatching ||= String(text).includes('Watch enabled')));
+    const beganMs = performance.now();
+    while (step.includes('watch') && !isWatching && isRunning(child)) await pauseSince(beganMs);
+    if (step.endsWith(' &')) {
+      await this.#untilSilent();
+      return isRunning(child) ? nothing : resultOf(await ended);
+    }
     const idsOf = ({ containers }: Scene): string => containers.map((one) => one.id).join();
     while (isRunning(child) && idsOf(await this.look()) === idsOf(before)) await setTimeout(80);
     return this.interrupt();

@@ -9,7 +9,7 @@ import { storyOf } from './story.ts';
 import { checkoutOf, edited, emptyWorkspace, filesOf } from './workspace.ts';
 
 test('the manual states each intended difference', () => {
-  const manual = ['migrating', 'updates', 'cluster', 'internals/conformance']
+  const manual = ['migrating', 'updates', 'cluster', 'data', 'internals/conformance']
     .map((page) => readFileSync(join(import.meta.dirname, `../../../docs/${page}.md`), 'utf8'))
     .join('');
   expect(intended.map((one) => one.quote).filter((quote) => !manual.includes(quote))).toEqual([]);
