@@ -2,10 +2,12 @@ import { backupKey } from '../model/backups/backup-key.ts';
 import { isWrittenData, pathOf } from '../model/data/mount-kinds.ts';
 import type { Client } from '../api/client.ts';
 import { runService } from '../api/runs.ts';
+import { listVolumes } from '../api/volumes.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
 import { type Deployment, type DeploymentOptions, plainDeploymentOptions } from '../model/deployment.ts';
-import type { Service, ServiceNetwork } from '../model/project.ts';
+import type { Project, Service, ServiceNetwork, Volume } from '../model/project.ts';
+import { scopedName } from '../model/services/names.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { Reporting } from './events.ts';
 import { asRun, jobsBefore } from './job-runs.ts';
@@ -61,6 +63,7 @@ export async function* runOneOff<Socket>(
   const project = loaded.deployment.project.name;
   const needed = jobsBefore(loaded.deployment.project, of, { withDependencies: !wanted.noDeps });
   for (const job of needed) await options.runJob?.(job);
+  const external = await volumesByOwnName(loaded.deployment.project, options, client);
   const slug = crypto.randomUUID().replaceAll('-', '');
   const name = `${of}-run-${slug.slice(0, 12)}`;
   const containerName = options.replaced?.container_name ?? `${project}-${name}`;
@@ -74,7 +77,13 @@ export async function* runOneOff<Socket>(
     const hasInputOnce = oneOff.stdin_open === true;
     return {
       ...deployment,
-      project: { ...deployment.project, services: { ...services, [name]: oneOff } },
+      project: {
+        ...deployment.project,
+        services: { ...services, [name]: oneOff },
+        ...(external.length > 0 && {
+          volumes: { ...deployment.project.volumes, ...Object.fromEntries(external) },
+        }),
+      },
       run: { service: name, of, isAutoRemoved: options.isAutoRemoved === true, hasInputOnce },
       options: { ...wanted, services: [name] },
     };
@@ -96,6 +105,22 @@ export async function* runOneOff<Socket>(
   } catch (error) {
     throw locate(error);
   }
+}
+
+/** As in Docker Compose, `-v` can name an existing volume. One of the application with that key takes precedence. */
+async function volumesByOwnName<Socket>(
+  project: Project,
+  { added, signal }: OneOffOptions,
+  client: Client<Socket>,
+): Promise<[key: string, Volume][]> {
+  const keys = (added?.volumes ?? []).flatMap(({ type, source }) =>
+    type === 'volume' && source !== undefined && project.volumes?.[source] === undefined ? source : [],
+  );
+  if (keys.length === 0) return [];
+  const names = (await client.call(listVolumes, {}, signal)).map((one) => one.name);
+  return keys
+    .filter((key) => names.includes(key) && !names.includes(scopedName(project.name, key)))
+    .map((name) => [name, { name, external: true }]);
 }
 
 /** The file only has the service itself, not the one of the container. */

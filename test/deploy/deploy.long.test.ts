@@ -11,6 +11,7 @@ import { compareProjectFiles, inspectFilePlacing } from '../../src/api/project-f
 import { readOverride, readVariables } from '../../src/api/revisions.ts';
 import { runService } from '../../src/api/runs.ts';
 import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
+import { listVolumes } from '../../src/api/volumes.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { refusalOf } from '../../src/base/refusal.ts';
 import { deploy } from '../../src/deploy/deploy.ts';
@@ -24,6 +25,7 @@ const operations = {
   inspectFilePlacing,
   inspectImage,
   listNodes,
+  listVolumes,
   planProject,
   pullImages,
   readOverride,
@@ -395,6 +397,22 @@ test("a one-off container's mounts and capabilities take precedence over those o
   expect(project.services[run.service]).toMatchObject({
     ...added,
     volumes: [{ source: '/b' }, ...volumes],
+  });
+});
+
+test("`-v` of a one-off container names an existing volume, unless it is a key of the application's", async () => {
+  const existing = ['shop_rows', 'cache', 'shop_cache'];
+  const { client, bodies } = daemon({ listVolumes: () => existing.map((name) => ({ name })) });
+  const volumes = ['shop_rows', 'cache', 'new'].map((source) => ({
+    type: 'volume',
+    source,
+    target: `/${source}`,
+  }));
+  await collect(
+    runOneOff(checkout({ web: { image: 'a' } }), { service: 'web', added: { volumes } }, client),
+  );
+  expect(bodies('runService')[0].deployment.project.volumes).toEqual({
+    shop_rows: { name: 'shop_rows', external: true },
   });
 });
 
