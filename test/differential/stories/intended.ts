@@ -131,10 +131,14 @@ export const intended: readonly Intended[] = [
       }),
   },
   {
-    // Swarm also replaces a task if its image gains a digest, or a volume a label. Its settings are compared first.
+    // Swarm also replaces a task if its image gains a digest, or a volume a label. Compose does after `scale`.
     quote: 'A container is replaced if its definition or its image has changed.',
-    explains: ({ aspect, ours }, { step }) =>
-      aspect === 'identity' && ours.includes('kept') && /^(?:stack|service) (?!.*--force)/.test(step),
+    explains: ({ aspect, ours }, { step, earlier }) =>
+      aspect === 'identity' &&
+      ours.includes('kept') &&
+      !/--force|-V|--always/.test(step) &&
+      (/^(?:stack|service) /.test(step) ||
+        [...earlier, step].some((one) => /^compose .*scale /.test(one))),
   },
   {
     quote: 'A new container keeps the anonymous volumes of the one that it replaces.',
@@ -167,11 +171,12 @@ export const intended: readonly Intended[] = [
   {
     quote: 'also if the command names only the dependency',
     explains: ({ aspect, ours, service }, turn) =>
-      aspect === 'identity' &&
-      ours.includes('started again') &&
+      (aspect === 'identity'
+        ? ours.includes('started again')
+        : aspect === 'data' && ours.includes('/scratch=empty')) &&
       isDeployment(turn) &&
       (verbOf(turn.step) === 'compose run' || !turn.step.includes(service.replace(/^[^_]+_/, ' '))) &&
-      JSON.stringify(checkoutOf(turn.workspace).model).includes('"restart":true'),
+      turn.earlier.some((one) => one.includes('restart: true')),
   },
   {
     quote: 'The secrets and configs of a stack belong to it.',
@@ -222,17 +227,26 @@ export const intended: readonly Intended[] = [
         state === 'created' ||
         before.containers.some((one) => one.id === id && one.startedAt === startedAt);
       const haveFailed = code !== 0 && turn.ours.code !== 0;
-      return (
-        verbOf(turn.step) === 'compose up' &&
-        haveFailed &&
-        containersOf(after, service).every(isUnreached)
-      );
+      return isDeployment(turn) && haveFailed && containersOf(after, service).every(isUnreached);
     },
   },
   {
     quote: 'With `order: start-first`, the new container gets empty anonymous volumes.',
     explains: ({ aspect }, { ours }) =>
       aspect === 'data' && ours.stderr.includes('get empty anonymous volumes'),
+  },
+  {
+    quote: "Its name begins with the project's.",
+    explains: ({ aspect, docker }, { step }) =>
+      aspect === 'volumes' && step.includes(' -v data:') && docker.split(',').includes('data'),
+  },
+  {
+    quote: 'the anonymous volumes of a service, also while the service is scaled to 0',
+    explains: ({ aspect, docker, ours }, { earlier }) =>
+      aspect === 'data' &&
+      docker.includes('/anonymous=empty') &&
+      !ours.includes('/anonymous=empty') &&
+      earlier.some((one) => /scale |replicas/.test(one)),
   },
   {
     quote: 'They are removed too, but keep their volumes.',

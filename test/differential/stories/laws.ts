@@ -65,6 +65,10 @@ function mayChange(turn: Turn, service: string): boolean {
     const followsOthers = JSON.stringify(depends_on ?? {}).includes('"restart":true');
     if (isTask || (named.includes(service) && !followsOthers)) return false;
   }
+  // An orphan still has the dependencies of its former file.
+  const isOrphan =
+    isOfProject && !(service.replace(/^[^_]+_/, '') in checkoutOf(workspace).model.services);
+  if (isOrphan && turn.earlier.some((one) => one.includes('restart: true'))) return true;
   return withRelated(turn, named).has(service);
 }
 
