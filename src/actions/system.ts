@@ -26,10 +26,10 @@ export const systemActions: readonly Action[] = [
   action(diskUsage, async (context) => ({
     ...(await context.engine.diskUsage({
       imageIds: neededImages(context.queries.view()),
-      isContainer: (id) =>
+      hasContainer: (id) =>
         context.queries.get('service', context.queries.taskOfContainer(id)?.serviceId ?? '')?.run ===
         undefined,
-      isVolume: (one) => !(anonymousLabel in one.labels) || isNeeded(context, one),
+      hasVolume: (one) => !(anonymousLabel in one.labels) || isNeeded(context, one),
     })),
     ownDirs: await ownDirUsage(context),
   })),

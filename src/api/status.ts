@@ -25,7 +25,7 @@ const clusterStatus = named(
     'node that is down, slow or of version 0.2. `ready`: the desired containers that are healthy and listen on ' +
     'the ports of their routes. `isUnknown`: the counts may be outdated, because there is no quorum or a node has ' +
     'not answered. `serverErrors`: the 5xx responses of the last five minutes, but none from before an update. ' +
-    '`waits`: what deployments and removals are waiting for.',
+    '`waits`: what deployments, backups and removals are waiting for.',
   object({
     applications: listOf(
       object({
@@ -42,7 +42,7 @@ const clusterStatus = named(
     problems: listOf(problemShape),
     nodes: listOf(object({ id: text, hostname: text, usage: nullable(nodeUsageShape) })),
     silences: optional(listOf(silenceShape)),
-    waits: optional(listOf(object({ projectName: text, text }))),
+    waits: optional(listOf(object({ projectName: nullable(text), text }))),
     /** These three are only in the status of one application. */
     serverErrors: optional(integer),
     protection: optional(protectionShape),

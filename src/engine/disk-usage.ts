@@ -24,10 +24,12 @@ export async function diskUsage(parts: Parts, kept: KeptByPrune): Promise<DiskUs
     id: one.id,
     sizeBytes: sizes.get(snapshots.upperDir(one.id)) ?? 0,
     isUsed: isUp(one),
-    isKept: kept.isContainer(one.id),
+    isKept: kept.hasContainer(one.id),
   }));
   const volumes = await volumeUsage(parts);
-  const keptVolumes = new Set((await parts.volumes.list()).filter(kept.isVolume).map((one) => one.name));
+  const keptVolumes = new Set(
+    (await parts.volumes.list()).filter(kept.hasVolume).map((one) => one.name),
+  );
   const cache = await cacheUsage(store, await images.layerIds());
   const { cachedCopies } = await import('./volume/cached-copies.ts');
   return {

@@ -78,8 +78,8 @@ export type Engine = {
 /** What `system prune` leaves alone although no container uses it, and so is not reclaimable. */
 export type KeptByPrune = {
   readonly imageIds: ReadonlySet<string>;
-  readonly isContainer: (id: string) => boolean;
-  readonly isVolume: (volume: VolumeInfo) => boolean;
+  readonly hasContainer: (id: string) => boolean;
+  readonly hasVolume: (volume: VolumeInfo) => boolean;
 };
 
 /** A path, and the volume that it becomes. Without `labels`, or if that volume exists, the files are kept beside it. */

@@ -166,7 +166,7 @@ export async function openEngine(
     fileChanges: (id) => snapshots.changes(id),
     ownData: async (id, named = []) => (await import('./own-data.ts')).findOwnData(engine, id, named),
     saveOwnData: async (id, wanted) =>
-      (await import('./save-own-data.ts')).saveOwnData(engine, id, wanted),
+      (await import('./save-own-data.ts')).saveOwnData({ engine, log }, id, wanted),
     keepChanges: snapshots.keepChanges,
     keptChanges: snapshots.keptChanges,
     withImageFiles: async (imageId, work) => {

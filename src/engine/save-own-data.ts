@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { AppError } from '../base/app-error.ts';
+import type { Log } from '../base/log.ts';
 import { sha256Hex } from '../base/sha256.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import { copyLabels, isUnknownCopy, keptName } from '../model/data/data-hold.ts';
 import { parentOf } from '../model/data/find-own-data.ts';
 import { ownDataLabels } from '../model/data/own-data.ts';
 import { roomForUnknown } from '../model/data/unknown-files.ts';
-import { bytesAbove } from '../model/free-space.ts';
 import { volumeKeyOf } from '../model/generated-keys.ts';
 import { diskSpace, fileFacts, freeBytes, removeTree } from '../os/files.ts';
 import { closeRootfs, openRootfs, type Rootfs } from '../os/rootfs.ts';
@@ -21,8 +21,8 @@ type Saving = {
   readonly container: ContainerInfo;
   readonly place: OwnPlace;
   readonly wanted: OwnDataWanted | null;
-  /** The largest of the files that it lacks for want of room. */
-  readonly dropped?: readonly string[];
+  /** Names the files that were deleted, because the disk had no room for them. */
+  readonly dropped?: string;
 };
 
 const droppedNamesMax = 5;
@@ -32,7 +32,7 @@ const droppedNamesMax = 5;
  * volumes. What has been saved since its last run is skipped.
  */
 export async function saveOwnData(
-  engine: Engine,
+  { engine, log }: { readonly engine: Engine; readonly log: Log },
   id: string,
   wanted: OwnDataWanted | null,
 ): Promise<void> {
@@ -46,7 +46,14 @@ export async function saveOwnData(
   for (const place of (await placesOf(engine, id, { named, limit: Infinity })).toReversed()) {
     if (wanted === null ? saved.includes(place.path) : wanted.path !== place.path) continue;
     const saving = { container, place, wanted };
-    await save(engine, place.isUnknown === true ? await withRoom(engine, saving) : saving);
+    if (place.isUnknown !== true) await save(engine, saving);
+    // Nobody has asked for this copy, so its failure must not keep the other data from being saved.
+    else
+      await withRoom(engine, saving, log)
+        .then((left) => save(engine, left))
+        .catch((error: unknown) =>
+          log.warn('engine.unknown-files-not-saved', { path: place.path, error: String(error) }),
+        );
   }
 }
 
@@ -55,7 +62,7 @@ function runOf({ id, startedMs }: ContainerInfo): string {
 }
 
 /** Makes room for a copy of unknown files, as `roomForUnknown` decides. Returns what is left to save. */
-async function withRoom({ volumes, paths }: Engine, saving: Saving): Promise<Saving> {
+async function withRoom({ volumes, paths, info }: Engine, saving: Saving, log: Log): Promise<Saving> {
   const { container, place } = saving;
   const { upper } = paths(container.id).rootfs;
   const files = [];
@@ -67,27 +74,37 @@ async function withRoom({ volumes, paths }: Engine, saving: Saving): Promise<Sav
     .sort((a, b) => a.createdMs - b.createdMs);
   const sizes = await treeSizes(older.map((one) => one.mountpoint));
   const copies = older.map(({ name, mountpoint }) => ({ name, sizeBytes: sizes.get(mountpoint) ?? 0 }));
-  const room = roomForUnknown({ files, copies, roomBytes: bytesAbove('low', await diskSpace(upper)) });
-  const dropped = new Set(room.dropped.map((one) => one.name));
-  for (const name of dropped) await removeTree(join(upper, name));
-  for (const { name } of room.removed) await volumes.remove(name);
-  const left = place.files.filter((one) => !dropped.has(one));
+  const disk = await diskSpace(join(info().dataRoot, 'volumes')).catch(() => diskSpace(upper));
+  const room = roomForUnknown({ files, copies, disk });
+  const [names = [], removed = []] = [room.dropped, room.removed].map((all) =>
+    all.map((one) => one.name),
+  );
+  const more = names.length > droppedNamesMax ? ` and ${names.length - droppedNamesMax} more` : '';
+  const dropped = names.slice(0, droppedNamesMax).join(', ') + more;
+  if (names.length + removed.length > 0)
+    log.warn('engine.unknown-files-give-way', {
+      container: container.name,
+      dropped,
+      removed: removed.join(', '),
+    });
+  for (const name of names) await removeTree(join(upper, name));
+  for (const name of removed) await volumes.remove(name);
   return {
     ...saving,
-    place: { ...place, files: left },
-    dropped: [...dropped].slice(0, droppedNamesMax),
+    place: { ...place, files: [...new Set(place.files).difference(new Set(names))] },
+    dropped,
   };
 }
 
 async function save(engine: Engine, saving: Saving): Promise<void> {
-  const { container, place, wanted, dropped = [] } = saving;
+  const { container, place, wanted, dropped = '' } = saving;
   const { keptAs, projectName, serviceName } = described(container, place);
   const key = wanted?.key ?? volumeKeyOf(serviceName, place.path);
   const ofKept = {
     [copyLabels.of]: wanted?.name ?? `${projectName}_${key}`,
     [copyLabels.owner]: `${projectName}/${key}`,
     ...(place.isUnknown === true && { [copyLabels.unknown]: 'true' }),
-    ...(dropped.length > 0 && { [ownDataLabels.dropped]: dropped.join(', ') }),
+    ...(dropped !== '' && { [ownDataLabels.dropped]: dropped }),
   };
   const present = wanted && (await engine.volumes.get(wanted.name));
   const filledBy = present?.labels[ownDataLabels.run];

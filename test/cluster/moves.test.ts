@@ -285,7 +285,7 @@ describe('storage that is declared shared', () => {
     expect(running()).toEqual(['shop-db-1 node2']);
     expect(
       explainService(world.view, { projectName: 'shop', serviceName: 'db', nowMs: 0 }).join(),
-    ).toContain('until node2 must have stopped the former one');
+    ).toContain('until the former one on node2 can');
     world.settle();
     expect(running()).toContain('shop-db-1 node3');
   });

@@ -38,7 +38,10 @@ test('a removal that keeps failing is named, and is a problem if a successor wai
     desired: 'fetched',
     image: old.status.image,
   });
-  expect(waitsOf(world.view, 'shop')).toEqual(['shop-web-1 is being removed, once it has stopped']);
+  expect(waitsOf(world.view, 'shop')).toEqual([
+    'shop-web-1 waits until the previous container is removed',
+    'shop-web-1 is being removed, once it has stopped',
+  ]);
   const error = { code: 'AGENT_STEP_FAILED', message: 'device is busy', hint: null };
   report(old.id, { ...old.status, state: 'rejected', desired: 'removed', error });
   expect(

@@ -1,8 +1,10 @@
 import { findOwnData } from '../../api/own-data.ts';
 import { listVolumes } from '../../api/volumes.ts';
+import { hasUsers } from '../../cluster/decide/users.ts';
 import { copyLabels, isOldCopy, isUnknownCopy } from '../../model/data/data-hold.ts';
 import { type OwnData, ownDataLabels } from '../../model/data/own-data.ts';
 import { supports } from '../../model/node-version.ts';
+import type { VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
@@ -47,11 +49,16 @@ export async function writtenOutsideBy(
 
 /**
  * Gives records to the volumes in which nodes have saved such data by themselves, so that commands find them. Deletes
- * the records of the copies that have given way to newer ones, and returns their names.
+ * the records of the copies that have given way to newer ones, and returns them.
  */
-export async function recordSavedData(context: ManagerContext): Promise<string[]> {
+export async function syncSavedData(context: ManagerContext): Promise<VolumeObject[]> {
   const { queries, resources } = context;
-  const copies = queries.all('volume').filter((one) => one.desired === 'present' && isUnknownCopy(one));
+  const copies = queries
+    .all('volume')
+    .filter(
+      (one) =>
+        one.desired === 'present' && isUnknownCopy(one) && !hasUsers(queries.view(), 'volumes', one.id),
+    );
   const lists = answersOf(
     await askNodes(context, {
       nodes: queries.all('node'),
@@ -76,5 +83,5 @@ export async function recordSavedData(context: ManagerContext): Promise<string[]
     ({ name, nodeId }) => lists.get(nodeId ?? '')?.every((one) => one.name !== name) === true,
   );
   for (const { name, nodeId } of gone) await resources.removeVolume({ name, nodeId: nodeId ?? '' });
-  return gone.map((one) => one.name);
+  return gone;
 }

@@ -31,7 +31,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Admitted, Applied } from '../projects/deployment/apply.ts';
 import { deploymentRemarks, followDeployment } from '../projects/deployment/remarks.ts';
 import { startedServices } from '../projects/preflight.ts';
-import { lastingTasks, ownDataOf, recordSavedData, writtenOutsideBy } from './find.ts';
+import { lastingTasks, ownDataOf, syncSavedData, writtenOutsideBy } from './find.ts';
 import { StoppedWriters } from './stopped-writers.ts';
 
 type Events = AsyncGenerator<ChangeEvent, void, undefined>;
@@ -70,11 +70,11 @@ export async function* keepingData(
     const applied = await apply(takings.length === 0 ? admitted : { ...admitted, checked: undefined });
     stopped.releaseWhenReplaced();
     for await (const event of followDeployment(applied, deploymentRemarks)) {
-      if (event.kind === 'done') yield* remarks(admitted, before);
+      if (event.kind === 'done') yield* remarks(admitted, before, others);
       yield event;
     }
   } catch (error) {
-    if (!caller.signal.aborted) yield* remarks(admitted, before);
+    if (!caller.signal.aborted) yield* remarks(admitted, before, others);
     throw error;
   }
 }
@@ -197,7 +197,12 @@ function volumeEvent(name: string, text: string, details: string): ChangeEvent {
   return { kind: 'progress', id: `Volume ${name}`, status: 'done', text, details };
 }
 
-async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events {
+/** `before`: all data that was outside volumes. `others`: the part of it for which there is no new volume. */
+async function* remarks(
+  admitted: Admitted,
+  before: readonly OwnData[],
+  others: readonly OwnData[],
+): Events {
   const {
     context,
     deployment: { project },
@@ -212,12 +217,21 @@ async function* remarks(admitted: Admitted, before: readonly OwnData[]): Events 
     const areSaved = (): boolean =>
       before.every((one) => queries.taskOfContainer(one.containerId)?.desired !== 'removed');
     await waitUntil(areSaved, store.onCommit.bind(store), { clock, msMax: removalMsMax });
-    for (const name of await recordSavedData(context))
-      yield volumeEvent(name, 'Removed', 'before its week was over, because its disk has little room');
+    for (const { name, ownerName } of await syncSavedData(context))
+      if (ownerName === project.name)
+        yield volumeEvent(name, 'Removed', 'before its week was over, because its disk has little room');
   }
   const labelsOf = new Map(queries.all('volume').map((one) => [one.name, one.labels]));
   const saved = before.filter(({ keptAs }) => labelsOf.has(keptAs));
   const kept = saved.filter((one) => one.isUnknown !== true);
+  for (const one of others.filter(
+    ({ keptAs, isUnknown }) => isUnknown !== true && !labelsOf.has(keptAs),
+  ))
+    if (queries.taskOfContainer(one.containerId) === null)
+      yield warning(
+        `the new container lacks the files that ${one.containerName} had written to ${one.path}, and no volume ` +
+          `has them; flotilla status ${project.name} says where they are`,
+      );
   for (const { keptAs, example, containerName } of saved.filter((one) => one.isUnknown === true)) {
     const dropped = labelsOf.get(keptAs)?.[ownDataLabels.dropped];
     yield dropped === undefined

@@ -1,4 +1,5 @@
 import { isCurrent } from '../../cluster/decide/facts.ts';
+import { isAlive } from '../../cluster/state/node-use.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -22,10 +23,8 @@ export class StoppedWriters implements AsyncDisposable {
     tasks: readonly TaskObject[],
     signal: AbortSignal,
   ): AsyncGenerator<ChangeEvent, void, undefined> {
-    const running = [...new Set(tasks)].filter(
-      (one) => one.desired === 'running' && one.status.state !== 'exited',
-    );
-    for (const own of Map.groupBy(running, (one) => `${one.serviceId} ${one.nodeId}`).values()) {
+    const all = [...new Set(tasks)];
+    for (const own of Map.groupBy(all, (one) => `${one.serviceId} ${one.nodeId}`).values()) {
       const hold = await (
         await this.#context.holds()
       ).take({
@@ -34,13 +33,14 @@ export class StoppedWriters implements AsyncDisposable {
         volumeIds: [],
         slots: [],
         purpose: 'copied into a new volume',
-        isStopping: false,
+        // A deployment may be an urgent fix, so it waits for no update or job.
+        isStopping: true,
         isInPlace: true,
         isOnlyRead: true,
       });
       this.#holds.set(hold, own);
     }
-    const ids = running.map((one) => `Container ${one.containerName}`);
+    const ids = all.filter(isAlive).map((one) => `Container ${one.containerName}`);
     for (const id of ids) yield { kind: 'progress', id, status: 'working', text: 'Stopping' };
     await Promise.all([...this.#holds.keys()].map((hold) => hold.stop(signal)));
     for (const id of ids) yield { kind: 'progress', id, status: 'done', text: 'Stopped' };

@@ -18,7 +18,8 @@ import { isUp } from '../../model/container.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 import { mountRowsOf } from '../../cluster/decide/locations/mount-rows.ts';
-import { waitsOf } from '../../cluster/decide/waits.ts';
+import { waitsOf, waitsOfBackups } from '../../cluster/decide/waits.ts';
+import { allOf, type View } from '../../cluster/state/view.ts';
 import { runningTrial } from '../../cluster/decide/releases/running-trial.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
@@ -95,10 +96,7 @@ export async function describeStatus(
       ({ type, name, untilMs }) =>
         untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
     );
-  const waits = queries
-    .all('project')
-    .filter(({ name }) => !isStandalone(name) && (project ?? name) === name)
-    .flatMap(({ name }) => waitsOf(queries.view(), name).map((text) => ({ projectName: name, text })));
+  const waits = waitsIn(queries.view(), project);
   const mounts = project === undefined ? [] : mountRowsOf(queries.view(), project);
   const facts = { view: queries.view(), histories: historiesOf(proxies), nowMs: clock.nowMs() };
   const serverErrors = project === undefined ? 0 : serverErrorsOf(facts, project);
@@ -116,6 +114,17 @@ export async function describeStatus(
       .all('node')
       .map(({ id, hostname }) => ({ id, hostname, usage: reports.get(id)?.usage ?? null })),
   };
+}
+
+/** The wait of a backup belongs to no application, because only admins see schedules. */
+function waitsIn(view: View, project: string | undefined): NonNullable<ClusterStatus['waits']> {
+  const names = allOf(view, 'project').flatMap(({ name }) =>
+    !isStandalone(name) && (project ?? name) === name ? name : [],
+  );
+  return [
+    ...names.flatMap((projectName) => waitsOf(view, projectName).map((text) => ({ projectName, text }))),
+    ...waitsOfBackups(view, project).map((text) => ({ projectName: null, text })),
+  ];
 }
 
 async function protectionOf(

@@ -16,13 +16,13 @@ import { backupFailure } from '../data-steps/container-command.ts';
 import { restoreVolumeFrom, type Target, type VolumeSource } from './restore.ts';
 import { joinSteps, takeStep } from '../data-steps/steps.ts';
 import { hostnamesInTags } from '../../model/data/hostnames.ts';
-import { recordSavedData } from '../own-data/find.ts';
+import { syncSavedData } from '../own-data/find.ts';
 import { Owners } from '../access/owners.ts';
 
 /** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
 export async function putBack(command: Command, kept: string): Promise<void> {
   const { context, holds, signal } = command;
-  if (!context.queries.all('volume').some((one) => one.name === kept)) await recordSavedData(context);
+  if (!context.queries.all('volume').some((one) => one.name === kept)) await syncSavedData(context);
   const abandoned = await asAbandoned(context, kept);
   const { labels, nodeId } = abandoned ?? holds.volume(kept);
   if (!isOldCopy({ labels }) || nodeId === null)

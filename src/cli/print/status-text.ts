@@ -34,7 +34,9 @@ export function statusText(status: ClusterStatus, nowMs: number, fit: FitAdvice 
         ? []
         : `The new version of ${name} is on trial, which ends in ${spanOf(trialEndsMs - nowMs)}.`,
     ),
-    ...waits.map((one) => `Waiting in ${one.projectName}: ${one.text}.`),
+    ...waits.map(
+      (one) => `Pending: ${one.projectName === null ? '' : `in ${one.projectName}, `}${one.text}.`,
+    ),
     ...silences.map(
       (one) => `The ${one.type} ${one.name} is silenced for ${spanOf(one.untilMs - nowMs)}.`,
     ),

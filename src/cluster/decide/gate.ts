@@ -122,7 +122,7 @@ export function startWaitOf(context: Starting): string | null {
   const former = task.isSoleWriter === true ? formerWriter(view, service.id) : undefined;
   if (former === undefined) return null;
   const hostname = get(view, 'node', former.nodeId ?? '')?.hostname;
-  return `is the only writer of its data, and waits until ${hostname} must have stopped the former one`;
+  return `is the only writer of its data, and waits until the former one on ${hostname} can't be running any more`;
 }
 
 /** The IDs of the containers whose namespaces it joins; null if it can't be created yet. */

@@ -216,7 +216,7 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
     const verdict = verdicts[index];
     if (verdict?.kind === 'failed') return edge.isRequired ? { ...verdict, task } : holds;
   }
-  if (!isInPlace) return { kind: 'waits', reason: `${edge.to} is being replaced` };
+  if (!isInPlace) return { kind: 'waits', reason: `waits until ${edge.to} is replaced` };
   return verdicts.find((one) => one.kind === 'waits') ?? holds;
 }
 
@@ -227,7 +227,7 @@ function unconfirmed({ view }: ProjectGraph, task: TaskObject): Verdict | null {
   const reason = `container ${task.containerName} is on node ${node.hostname}, which has not returned yet`;
   return node.status === 'down'
     ? { kind: 'failed', reason, hint: `start node ${node.hostname}` }
-    : { kind: 'waits', reason };
+    : { kind: 'waits', reason: `waits, because ${reason}` };
 }
 
 function verdictOfTask(service: ServiceObject, task: TaskObject, edge: Edge): Verdict {

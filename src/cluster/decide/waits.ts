@@ -1,38 +1,68 @@
 import { runRecords } from '../../model/git.ts';
 import type { ServiceObject } from '../../model/objects.ts';
+import { backupRecords } from '../../model/schedules/schedules.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { allRunsOf } from '../schedules/frequent-runs.ts';
 import { isAlive } from '../state/node-use.ts';
-import { recordOf } from '../state/records.ts';
+import { recordOf, recordsOf } from '../state/records.ts';
 import { get, type View } from '../state/view.ts';
-import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
+import { isCurrent, isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { startWaitOf } from './gate.ts';
 import { holdOn } from './locations/holds.ts';
 import { namespaceServices } from './namespaces.ts';
 import { PortBook } from './port-book.ts';
 import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
+import { runningMigrations } from './releases/release-outcome.ts';
 import { slowStopText } from './updates/slow-stops.ts';
 import { verdictOf } from './verdict.ts';
+import { asVersionOf } from './versions.ts';
 
-/** Lists what an application waits for, for `status`: its deployments, and one container of each service. */
+/** Lists what an application waits for, for `status`: its runs, and a new and a departing container of each service. */
 export function waitsOf(view: View, projectName: string): string[] {
   const project = projectGraph(view, projectName);
+  const ofServices = [...project.services.values()].flatMap((service) => {
+    const tasks = project.tasks.get(service.name) ?? [];
+    // The error of a container is a problem already.
+    const waiting =
+      service.desired === 'running'
+        ? tasks.filter((one) => isHeldBack(one) && one.status.error === null)
+        : [];
+    const first = waiting.find((one) => isCurrent(one, service)) ?? waiting[0];
+    return [first ?? [], tasks.find(isLeaving) ?? []]
+      .flat()
+      .map((task) => `${task.containerName} ${waitOf(project, service, task)}`);
+  });
+  return [...waitsOfRuns(view, projectName), ...ofServices];
+}
+
+function waitsOfRuns(view: View, projectName: string): string[] {
   const runs = recordOf(view, runRecords, projectName)?.value ?? [];
   const running = runs.find((one) => one.state === 'running');
-  const queued = runs.flatMap(({ number, state }) =>
-    state === 'waiting' && running !== undefined
-      ? `run ${number} waits until run ${running.number} has ended`
-      : [],
+  if (running === undefined) return [];
+  const migrations = running.releaseId === undefined ? runningMigrations(view, projectName) : [];
+  return [
+    ...migrations.map((name) => `run ${running.number} can't deploy until ${name} has finished`),
+    ...runs.flatMap(({ number, state }) =>
+      state === 'waiting' ? `run ${number} waits for run ${running.number}` : [],
+    ),
+  ];
+}
+
+/** Lists what the open runs of backup schedules wait for. `projectName`: only those of that application. */
+export function waitsOfBackups(view: View, projectName: string | undefined): string[] {
+  return recordsOf(view, backupRecords).flatMap(
+    ({
+      key,
+      value: {
+        plan: { source },
+      },
+    }) => {
+      const isShown =
+        projectName === undefined || (source.kind === 'application' && source.name === projectName);
+      const wait = allRunsOf(view, key).find((one) => one.state === 'running')?.message;
+      return isShown && wait !== undefined ? `the backup of schedule ${key} is ${wait}` : [];
+    },
   );
-  const ofServices = [...project.services.values()].flatMap((service) => {
-    const waiting = (project.tasks.get(service.name) ?? []).filter(
-      (task) =>
-        isLeaving(task) ||
-        (isHeldBack(task) && service.desired === 'running' && task.status.error === null),
-    );
-    const task = waiting.find(isLeaving) ?? waiting[0];
-    return task === undefined ? [] : `${task.containerName} ${waitOf(project, service, task)}`;
-  });
-  return [...queued, ...ofServices];
 }
 
 function isHeldBack({ desired }: TaskObject): boolean {
@@ -45,13 +75,20 @@ export function waitOf(project: ProjectGraph, service: ServiceObject, task: Task
   const stopping = slowStopText(project, service, task);
   if (stopping !== null) return stopping;
   if (isLeaving(task)) return removalText(view, task);
+  const ports = new PortBook(view);
+  const own =
+    task.desired === 'prepared'
+      ? startWaitOf({ view, ports, project, service: asVersionOf(service, task), task })
+      : null;
   const verdict = verdictOf(project, service);
-  if (verdict.kind !== 'holds' && holdOn(view, task) === undefined)
+  if (verdict.kind !== 'holds' && (own === null || holdOn(view, task) === undefined))
     return verdict.kind === 'waits' ? verdict.reason : `is not started: ${verdict.reason}`;
+  if (own !== null) return own;
+  if (!isCurrent(task, service)) return 'waits to be replaced';
   if (task.desired === 'prepared')
-    return (
-      startWaitOf({ view, ports: new PortBook(view), project, service, task }) ?? 'is being started'
-    );
+    return service.spec.pre_start === undefined
+      ? 'is being started'
+      : 'waits until another container has run pre_start';
   const [holder] = task.isAllocated ? [] : portHoldersAwaitedBy(view, service, task);
   if (holder !== undefined) return `waits until ${holder.containerName} has given up its port`;
   if (task.status.state !== 'fetched') return 'waits for its image';

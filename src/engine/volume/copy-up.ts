@@ -56,7 +56,7 @@ export async function copyUp({ root, target }: ImageDir, copying: Copying): Prom
     if (complaint !== null)
       throw new AppError({
         code: 'ENGINE_MOUNT_TARGET',
-        message: `the ${isShared ? '' : "image's "}files at ${target} can't be copied into the volume: ${complaint}`,
+        message: `the files at ${target} can't be copied into the volume: ${complaint}`,
       });
     await renameDurable(fresh, to);
   } finally {

@@ -32,7 +32,7 @@ export const ownDataLabels = {
   path: 'io.flotilla.written-at',
   /** The run of the container that it is complete for. */
   run: 'io.flotilla.written-by',
-  /** The largest of the unknown files that the disk had no room for. */
+  /** The names of the unknown files that the disk had no room for. */
   dropped: 'io.flotilla.written-dropped',
 } as const;
 

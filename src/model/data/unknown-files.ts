@@ -1,3 +1,5 @@
+import { bytesAbove, type Disk } from '../free-space.ts';
+
 /** A file, or a kept volume with files of an unknown kind. */
 export type Sized = { readonly name: string; readonly sizeBytes: number };
 
@@ -5,26 +7,25 @@ export type Sized = { readonly name: string; readonly sizeBytes: number };
 const negligibleBytes = 1_000_000;
 
 /**
- * Decides what gives way to a new copy of unknown files, which nobody has asked for. Its largest files are `dropped` if
- * they wouldn't even fit without the older copies. The oldest copies are `removed` until the rest fits.
- * In: `copies`, the oldest first; `roomBytes`, the free space above the level `low`, which may be negative.
+ * Decides what gives way to a new copy of unknown files, which nobody has asked for. The files count as new on the disk,
+ * because the next container probably writes them again. The oldest `copies` are `removed` to keep the disk above the
+ * level `low`. The largest files are `dropped` if the disk would reach the level `warning` even without any copies.
  */
 export function roomForUnknown(given: {
   readonly files: readonly Sized[];
+  /** The oldest first. */
   readonly copies: readonly Sized[];
-  readonly roomBytes: number;
+  readonly disk: Disk;
 }): { readonly dropped: readonly Sized[]; readonly removed: readonly Sized[] } {
-  const { files, copies, roomBytes } = given;
-  const largest = files.toSorted((a, b) => b.sizeBytes - a.sizeBytes);
+  const { files, copies, disk } = given;
+  const roomBytes = Math.max(bytesAbove('warning', disk) + sizeOf(copies), negligibleBytes);
   const dropped = firstFor(
-    largest,
-    sizeOf(files) - Math.max(roomBytes + sizeOf(copies), negligibleBytes),
+    files.toSorted((a, b) => b.sizeBytes - a.sizeBytes),
+    sizeOf(files) - roomBytes,
   );
   const keptBytes = sizeOf(files) - sizeOf(dropped);
-  return {
-    dropped,
-    removed: keptBytes <= negligibleBytes ? [] : firstFor(copies, keptBytes - roomBytes),
-  };
+  const lackBytes = keptBytes <= negligibleBytes ? 0 : keptBytes - bytesAbove('low', disk);
+  return { dropped, removed: firstFor(copies, lackBytes) };
 }
 
 /** Returns as many of the first entries as it takes to free these bytes. */

@@ -116,7 +116,7 @@ test('if the volumes are on another disk that is too small, `status` names the f
   mount('20m', join(root, 'engine/volumes'));
   await deploy();
   await write('uploads/film.mp4', 30);
-  await deploy();
+  expect(await deploy()).toContain('and no volume has them');
   await expect.poll(status, { timeout: 20_000 }).toContain('could not be saved in a volume');
   const [, dir] = /copy what you need from (\S+),/.exec(await status());
   expect(readFileSync(join(dir, 'app/uploads/film.mp4'))).toHaveLength(30 * 1024 ** 2);

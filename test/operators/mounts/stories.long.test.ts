@@ -44,3 +44,7 @@ test(
     expectToPass(1, '--seed=20007', '--only=shell', '--steps=password,move');
   },
 );
+
+test('what served comes back after a crash in the middle of a command', { timeout: 600_000 }, () => {
+  expectToPass(10, '--stories=mishaps');
+});

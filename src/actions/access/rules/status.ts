@@ -11,7 +11,9 @@ export const statusRules: readonly Rule[] = [
       ...status,
       applications: status.applications.filter((one) => scope.has(one.name)),
       problems: status.problems.flatMap((one) => shown(one, scope)),
-      ...(status.waits && { waits: status.waits.filter((one) => scope.has(one.projectName)) }),
+      ...(status.waits && {
+        waits: status.waits.filter(({ projectName }) => projectName !== null && scope.has(projectName)),
+      }),
       ...(status.silences && {
         silences: status.silences.filter((one) => one.type === 'node' || scope.has(one.name)),
       }),

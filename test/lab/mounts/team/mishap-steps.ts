@@ -1,5 +1,5 @@
 import type { User } from './cast.ts';
-import { deploy } from './everyday-steps.ts';
+import { deploy, isOnServer } from './everyday-steps.ts';
 import { BrokenLaw, type TeamStory } from './story.ts';
 
 // The steps in which Flotilla copies or keeps files by itself, on a disk that may have no room for them.
@@ -22,7 +22,8 @@ export async function leaveUpload(story: TeamStory, user: User): Promise<void> {
   const { stdout } = await story.type(user, ['volume', 'kept', '-q']);
   const [kept] = stdout.match(/\S+uploads\.written\S+/) ?? [];
   if (kept === undefined) throw new BrokenLaw({ law: 2, what: 'an upload is lost', detail: stdout });
-  await story.type(user, ['volume', 'rm', kept]);
+  const context = isOnServer(user) ? [] : ['--context', user.app.host];
+  await story.typeExactly(user, [...context, 'volume', 'rm', kept]);
 }
 
 /** The web server stops while its files are copied into the new volume. */
