@@ -1,5 +1,5 @@
-// Follows docs/guide/tutorial.md. It runs in the namespace of guest-tutorial.sh, where it is the git host,
-// Slack and the CA. Prints a line for run.sh after each command.
+// Follows docs/guide/tutorial.md. It runs in the namespace of guest-tutorial.sh, where it is the git host
+// and the CA. Prints a line for run.sh after each command.
 import { execSync, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request as forward } from 'node:http';
@@ -9,11 +9,7 @@ import { startGitServer } from '../e2e/git-server.ts';
 import { Shell } from '../manual/shell.ts';
 import { stepsOf } from '../manual/tutorial.ts';
 
-// The machine has no S3 server, so its backups go into a directory.
-const page = readFileSync(join(import.meta.dirname, '../../docs/guide/tutorial.md'), 'utf8').replaceAll(
-  's3:https://s3.example.com/backups',
-  '/mnt/backup/restic',
-);
+const page = readFileSync(join(import.meta.dirname, '../../docs/guide/tutorial.md'), 'utf8');
 process.chdir('/srv/internet');
 
 execSync(
@@ -22,8 +18,6 @@ execSync(
 const git = await startGitServer(process.cwd());
 createServer({ key: readFileSync('key.pem'), cert: readFileSync('cert.pem') }, (request, response) => {
   const { method, headers, url } = request;
-  if (headers.host === 'hooks.slack.com')
-    return void request.resume().on('end', () => response.end('ok'));
   request.pipe(
     forward(`${git.url}${url}`, { method, headers, agent: false }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
@@ -64,8 +58,7 @@ function shellOn(name: string, dir: string, enter: string[]): Shell {
 const laptop = shellOn('laptop', '/home/laptop', []);
 const server = shellOn('server', '/root', ['nsenter', '--target=1', '--net']);
 
-// There is only one server here.
-for (const step of stepsOf(page.replace(/## \d+\. Add two servers[^]*/, ''))) {
+for (const step of stepsOf(page)) {
   if (step.kind === 'file') writeFileSync(join(laptop.cwd, step.name), step.text);
   else {
     await (step.machine === 'server' ? server : laptop).check(step);
