@@ -123,8 +123,15 @@ test('the written reference stays short', () => {
   expect(written.length).toBeGreaterThan(0);
   expect(
     wordCount(written),
-    'words: remove repetitions, or move rare cases to the internals',
-  ).toBeLessThan(85_000);
+    'words: remove repetitions, and rare cases that their error message explains',
+  ).toBeLessThan(72_000);
+});
+
+test('the changelog stays short', () => {
+  expect(
+    wordCount(['CHANGELOG.md']),
+    'words: give each release one screen, and move its steps to the upgrade pages',
+  ).toBeLessThan(3000);
 });
 
 describe('links and paths', () => {
