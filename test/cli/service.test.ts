@@ -89,7 +89,7 @@ test('`stack ls` leaves out services that were created without a stack', async (
   );
 });
 
-test('`stack rm` reports unknown stacks', async () => {
+test('`stack ps` reports unknown stacks', async () => {
   await expect(answered(stackCommand, [], ['ps', 'shop'])).rejects.toMatchObject({
     message: 'nothing found in stack: shop',
   });

@@ -331,6 +331,21 @@ test.for(['a', 'z'])(
   },
 );
 
+test('a reboot restarts a service although the engine has forgotten its last start', () => {
+  const world = worldWith();
+  const web = service({
+    image: 'web',
+    restart: 'always',
+    depends_on: dependsOn({ db: 'service_started' }),
+  });
+  up(world, { db: service({ image: 'db' }), web });
+  world.reboot();
+  for (const body of world.sim.bodies.values())
+    Object.assign(body, { state: 'created', exitCode: null, startedMs: null });
+  world.settle();
+  expect(serving(world)).toBe('web');
+});
+
 test('a container leaves a node that has lost the label which it needs', () => {
   const world = worldWith({}, 2);
   const label = (nodeId, labels) =>

@@ -118,6 +118,13 @@ test.for(['was scaled to 0', 'has exited'])(
   },
 );
 
+test('`stack rm` succeeds if the stack is gone already', async () => {
+  const { run } = await published();
+  await run(deploy);
+  await run('stack rm app');
+  expect(await run('stack rm app')).toContain('No resource found');
+});
+
 test('`down -v SERVICE` keeps the volumes if the file has errors', async () => {
   const { run, write, machines } = await published();
   const web = { image, volumes: ['data:/data'] };

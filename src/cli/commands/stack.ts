@@ -142,10 +142,7 @@ const rmCommand = defineCommand('stack rm', runRm, (command) =>
 );
 
 async function runRm({ args: names }: Parsed, context: CliContext): Promise<void> {
-  const client = await context.daemon();
-  await eachName(context, names, async (name) =>
-    runCompose(['-p', await existing(client, name), 'down'], context, {}),
-  );
+  await eachName(context, names, (name) => runCompose(['-p', name, 'down'], context, {}));
 }
 
 async function existing(client: ApiClient, name: string): Promise<string> {

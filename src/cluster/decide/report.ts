@@ -37,6 +37,8 @@ export function decideReport(view: View, report: AgentReport): Change[] {
     const { oomKilledMs = isSameRun ? task.status.oomKilledMs : undefined } = status;
     const next: TaskStatus = {
       ...status,
+      // A power cut soon after a start makes the engine forget that run. The container has served all the same.
+      startedMs: status.startedMs ?? (status.state === 'prepared' ? task.status.startedMs : null),
       error: status.error ?? waitingError(task, status),
       ...(image === undefined ? {} : { image }),
       ...(oomKilledMs === undefined ? {} : { oomKilledMs }),

@@ -58,7 +58,6 @@ import {
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './stack-warnings.ts';
-import { isOneOff } from './run-once.ts';
 import { hasTriggers, isOfStack, isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
@@ -436,10 +435,14 @@ function serviceChanges(
   return [...changes, ...wakeByDeployment(service, due, waking)];
 }
 
-/** Whether nothing of a service runs, or is due to. Others may wait for the result of a one-off service. */
+/** Whether nothing of a service runs, or is due to. A migration is due as long as a running service needs it. */
 function isDown(view: View, service: ServiceObject): boolean {
   if (service.desired !== 'running') return true;
-  if (hasTriggers(service.spec) || isOneOff(view, service)) return false;
+  const isWaiting = ({ desired, spec }: ServiceObject): boolean =>
+    desired === 'running' &&
+    spec.depends_on?.[service.name]?.condition === 'service_completed_successfully';
+  if (hasTriggers(service.spec) || servicesOfProject(view, service.projectName).some(isWaiting))
+    return false;
   return tasksOfService(view, service.id).every((task) => isAtRest(view, task));
 }
 
