@@ -98,12 +98,12 @@ export const intended: readonly Intended[] = [
       hasEdited(turn, /^cd other/),
   },
   {
-    quote: 'A running service is updated.',
+    quote: 'A running service is updated, after its migration.',
     explains: ({ aspect, docker, service }, { step, ours }) =>
       /compose create|--no-start/.test(step.replace('--profile tools ', '')) &&
       aspect === 'state' &&
       docker.includes('created') &&
-      serves(ours.before, service),
+      (serves(ours.before, service) || service.endsWith('_init')),
   },
   {
     quote: 'A command for some services keeps it if others use it, and warns.',
@@ -247,6 +247,37 @@ export const intended: readonly Intended[] = [
       docker.includes('/anonymous=empty') &&
       !ours.includes('/anonymous=empty') &&
       earlier.some((one) => /scale |replicas/.test(one)),
+  },
+  {
+    quote: 'All services are built.',
+    explains: ({ service }, { step, workspace }) => {
+      const { build, develop } =
+        checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')] ?? {};
+      return step === 'compose watch &' && build !== undefined && develop?.watch === undefined;
+    },
+  },
+  {
+    quote: 'If you remove a network, stopped containers are disconnected from it, and can still start.',
+    explains: (_, { docker }) => /container networking: network \w+ not found/.test(docker.stderr),
+  },
+  {
+    quote: 'A service with 0 replicas gets no volume.',
+    explains: ({ aspect }, { step, earlier, docker, ours }) =>
+      aspect === 'volumes' &&
+      ours.after.volumes.every((one) => docker.after.volumes.includes(one)) &&
+      ours.before.volumes.every((one) => ours.after.volumes.includes(one)) &&
+      [...earlier, step].some((one) => /replicas 0|=0/.test(one)),
+  },
+  {
+    quote: 'So is a taken port with `mode: host`.',
+    explains: (_, { step, earlier, ours }) =>
+      ours.stderr.includes('CLUSTER_PORT_IN_USE') &&
+      !step.startsWith('compose ') &&
+      earlier.some((one) => /mode\W+host/.test(one)),
+  },
+  {
+    quote: '`volumes_from` also works for a service with a tmpfs.',
+    explains: (_, { docker }) => docker.stderr.includes('get: no such volume'),
   },
   {
     quote: 'They are removed too, but keep their volumes.',

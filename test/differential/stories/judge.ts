@@ -82,7 +82,10 @@ function isSame(one: Finding, other: Finding): boolean {
 
 /** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
 function isComparable(turn: Turn): boolean {
-  return !isComposeOnStack(turn) && !/^(?:reboot|interrupt )/.test(turn.step);
+  // After such a command, the services also have another history.
+  const hasOtherPast =
+    turn.step.includes('rollback') && turn.earlier.some((one) => /^compose (?:up|down)/.test(one));
+  return !isComposeOnStack(turn) && !hasOtherPast && !/^(?:reboot|interrupt )/.test(turn.step);
 }
 
 function isComposeOnStack({ step, earlier }: Turn): boolean {

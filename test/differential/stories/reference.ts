@@ -27,7 +27,9 @@ export async function playOnDocker(
   const outcomes: Reference[number][] = [];
   let before = await player.look();
   for (const [index, step] of steps.entries()) {
-    const result = await player.play(step);
+    let result = await player.play(step);
+    // Docker's client loses a race with the end of an earlier update now and then.
+    while (result?.stderr.includes('update out of sequence') === true) result = await player.play(step);
     if (result === null) {
       outcomes.push(null);
       continue;
