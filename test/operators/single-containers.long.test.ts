@@ -61,10 +61,10 @@ test('`compose start` fails if a container still waits for an unhealthy dependen
   expect(await attempt('compose start')).toMatch(/^failed[^]*app-db-1 is unhealthy/);
 });
 
-test('`up --exit-code-from` ignores the exit of a container that it replaces', async () => {
+test('`up --exit-code-from` ignores the exits of containers that it replaces or removes', async () => {
   const { run, write, release } = await published();
-  write({ web: { image } });
   await run('compose up -d');
+  write({ web: { image, deploy: { replicas: 1 } } });
   release(2, 'web', 'finishes');
   expect(await run('compose up --pull always --exit-code-from web')).toContain('exited with code 0');
 });

@@ -256,12 +256,13 @@ class Follower {
     await this.#queue.push({ kind: 'exited', container, service, exitCode: end.exitCode, isRestarting });
   }
 
-  /** Whether a deployment has stopped the container, in order to replace it or to start it after a dependency. */
-  #isFollowedUp({ id, serviceId, slot }: TaskObject): boolean {
-    const desired = this.#options.queries.get('task', id)?.desired ?? 'removed';
-    const isSuccessor = (one: TaskObject): boolean =>
-      one.serviceId === serviceId && one.slot === slot && one.desired !== 'removed';
-    return desired === 'prepared' || (desired === 'removed' && this.#tasks().some(isSuccessor));
+  /** Whether a deployment has stopped the container, while its service goes on. */
+  #isFollowedUp({ id, serviceId }: TaskObject): boolean {
+    const { queries } = this.#options;
+    const desired = queries.get('task', id)?.desired ?? 'removed';
+    const service = queries.get('service', serviceId);
+    const isLeft = desired === 'prepared' || desired === 'removed';
+    return isLeft && service?.desired === 'running' && service.run === undefined;
   }
 
   /**
@@ -317,14 +318,12 @@ class Follower {
     if (this.#options.isAttached && !this.#hasSeenRun) return;
     const tasks = this.#tasks();
     if (this.#options.isAttached && tasks.length === 0 && !this.#hasSeenRun) return;
-    if (tasks.every((task) => isAtRest(task) || this.#isAbandoned(task))) this.stop();
+    if (tasks.every((task) => isAtRest(task) || this.#isReplacedElsewhere(task))) this.stop();
   }
 
-  /** Its service was stopped in the middle of an update. Or its node is down, and will remove it when it is back. */
-  #isAbandoned({ desired, nodeId, serviceId }: TaskObject): boolean {
-    const { queries } = this.#options;
-    if (desired === 'fetched') return queries.get('service', serviceId)?.desired === 'stopped';
-    return desired === 'removed' && queries.get('node', nodeId ?? '')?.status === 'down';
+  /** Its node is down, and will remove it when it is back. */
+  #isReplacedElsewhere({ desired, nodeId }: TaskObject): boolean {
+    return desired === 'removed' && this.#options.queries.get('node', nodeId ?? '')?.status === 'down';
   }
 
   #tasks(): readonly TaskObject[] {
