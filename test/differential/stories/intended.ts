@@ -1,6 +1,6 @@
 import type { Difference } from './differences.ts';
 import type { Container, Scene } from './scene.ts';
-import { containersOf, isDeployment, serves, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
+import { containersOf, isDeployment, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
 
 export type Intended = {
@@ -63,7 +63,9 @@ export const intended: readonly Intended[] = [
       docker.includes('new') &&
       hasEdited(
         turn,
-        new RegExp(`^(?:un)?set ${service.replace(/^[^_]+_/, '')}\\.(?:restart|deploy|depends_on)`),
+        new RegExp(
+          `^(?:un)?set ${service.replace(/^[^_]+_/, '')}\\.(?:restart|deploy|depends_on|develop)`,
+        ),
       ),
   },
   {
@@ -103,7 +105,8 @@ export const intended: readonly Intended[] = [
       /compose create|--no-start/.test(step.replace('--profile tools ', '')) &&
       aspect === 'state' &&
       docker.includes('created') &&
-      (serves(ours.before, service) || service.endsWith('_init')),
+      (containersOf(ours.before, service).some((one) => one.pid !== 0 || one.state === 'crashing') ||
+        service.endsWith('_init')),
   },
   {
     quote: 'A command for some services keeps it if others use it, and warns.',
@@ -201,11 +204,17 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'A deployment that leaves the service as it is does not count.',
-    explains: (_, { step, earlier, docker }) => {
+    explains: (one, { step, earlier, docker }) => {
+      // Such a rollback may also have left another name for the same image.
+      const wasRolledBack = earlier.some(
+        (former) => former.includes('rollback') && former.endsWith(one.service),
+      );
+      if (one.aspect === 'identity' && wasRolledBack && step.startsWith('stack ')) return true;
       const service = /rollback (?:-d )?(\w+)$/.exec(step)?.[1];
       if (service === undefined) return false;
       const last = earlier.findLast(
-        (one) => one.startsWith('stack deploy') || new RegExp(`^service .*${service}`).test(one),
+        (former) =>
+          former.startsWith('stack deploy') || new RegExp(`^service .*${service}`).test(former),
       );
       const of = (scene: Scene): string =>
         JSON.stringify(
@@ -321,6 +330,10 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: '`flotilla rm` of one replica of several starts a new one',
-    explains: (_, { ours }) => ours.stderr.includes('and a new one is created'),
+    explains: ({ service, aspect }, { ours, earlier }) =>
+      ours.stderr.includes('and a new one is created') ||
+      (aspect === 'state' &&
+        earlier.at(-1) === `rm -f @${service}` &&
+        !earlier.some((one) => one.startsWith('stack '))),
   },
 ];

@@ -93,7 +93,12 @@ function isComposeOnStack({ step, earlier }: Turn): boolean {
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
-  if (turn.ours.code === timedOut && turn.docker.code !== timedOut)
+  // `--abort-on-*` passes on the exit code of a killed container, which is the same.
+  if (
+    turn.ours.code === timedOut &&
+    turn.docker.code !== timedOut &&
+    !turn.ours.stderr.includes('Aborting')
+  )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
   // A sound deployment has to work from any state.
   const isRefused =

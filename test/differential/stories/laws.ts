@@ -59,6 +59,7 @@ function mayChange(turn: Turn, service: string): boolean {
   if (verb.startsWith('stack ') || step === '^C' || isEdit(step)) return isOfProject;
   if (!verb.startsWith('compose ')) return named.includes(service);
   if (named.length === 0 || step.includes('--remove-orphans')) return isOfProject;
+  if (verb === 'compose down' && named.includes(service.replace('/run', ''))) return true;
   if (verb === 'compose run') {
     const isTask = containersOf(turn.ours.before, service).some((one) => one.isTask);
     const { depends_on } = checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')] ?? {};
@@ -206,7 +207,7 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
         ? isPulled
           ? workspace.tag
           : undefined
-        : /^built/.test(image)
+        : `${image}`.startsWith('built')
           ? undefined
           : image,
     '/src/version': build && step.includes('--build') ? files['src/version'] : undefined,

@@ -148,7 +148,7 @@ function serviceCreate({ random, workspace }: Drawing): Step {
       '',
       pick(
         random,
-        sharedFlags.filter((one) => !/^--re(?:start|plicas)/.test(one)),
+        sharedFlags.filter((one) => !/^--(?:restart|replicas|update|rollback)/.test(one)),
       ),
     ]),
     pick(random, [

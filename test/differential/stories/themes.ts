@@ -81,9 +81,11 @@ const health: Theme = {
   commands: /run|start|kill|rollback|exit/,
 };
 
+const common = [ports, networks, volumes, images, files, replicas, migrations, health];
+
 export const themes: Readonly<Record<'compose' | 'swarm', readonly Theme[]>> = {
   compose: [
-    ...[ports, networks, volumes, images, files, replicas, migrations, health],
+    ...common,
     {
       keys: /build|watch/,
       episodes: ['foreground', 'release'],
@@ -104,7 +106,7 @@ export const themes: Readonly<Record<'compose' | 'swarm', readonly Theme[]>> = {
     },
   ],
   swarm: [
-    ...[ports, networks, volumes, images, files, replicas, migrations, health],
+    ...common,
     {
       keys: /depends_on/,
       episodes: ['command', 'command', 'release', 'accident'],
