@@ -125,6 +125,21 @@ test('`stack rm` succeeds if the stack is gone already', async () => {
   expect(await run('stack rm app')).toContain('No resource found');
 });
 
+test('`down --remove-orphans SERVICE` also removes the orphans', async () => {
+  const { run, write, running } = await published();
+  const services = () =>
+    running()
+      .map((one) => one.service)
+      .sort();
+  write({ api: { image }, db: { image }, old: { image }, web: { image } });
+  await run('compose up -d');
+  write({ api: { image }, db: { image }, web: { image } });
+  await run('compose down api');
+  expect(services()).toEqual(['db', 'old', 'web']);
+  await run('compose down --remove-orphans web');
+  expect(services()).toEqual(['db']);
+});
+
 test('`down -v SERVICE` keeps the volumes if the file has errors', async () => {
   const { run, write, machines } = await published();
   const web = { image, volumes: ['data:/data'] };

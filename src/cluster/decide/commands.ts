@@ -228,11 +228,12 @@ function volumesOfServices(view: View, options: DownOptions): VolumeObject[] {
 }
 
 function leavingServices(all: readonly ServiceObject[], options: DownOptions): ServiceObject[] {
-  if (options.services.length > 0)
-    return all.filter((one) =>
-      [one.name, one.run?.of].some((name) => options.services.includes(name ?? '')),
-    );
-  return all.filter((one) => options.removeOrphans || !isOrphan(one, options));
+  const isNamed = (one: ServiceObject): boolean =>
+    [one.name, one.run?.of].some((name) => options.services.includes(name ?? ''));
+  return all.filter(
+    (one) =>
+      isNamed(one) || (isOrphan(one, options) ? options.removeOrphans : options.services.length === 0),
+  );
 }
 
 /**
