@@ -451,7 +451,7 @@ export class TaskDriver {
     await this.#hooks.removeSteps();
     const { task, service } = this.#assigned;
     const { projectName, serviceName, slot } = task;
-    const { engine, keptAs, log } = this.#parts;
+    const { engine, keptAs, log, clock } = this.#parts;
     const mounts =
       task.removeVolumes && engine.containers.get(this.#id()) !== null
         ? engine.containers.mounts(this.#id())
@@ -459,8 +459,9 @@ export class TaskDriver {
     const kept = mounts.flatMap((one) =>
       one.kind === 'volume' && keptAs(one.volumeName) ? one.volumeName : [],
     );
+    const hasServed = task.rollout?.readyMs !== null || clock.nowMs() - task.createdMs > unreadyMsMax;
     if (!task.removeVolumes && containerKeepsData(this.#container()?.labels ?? {}))
-      await engine.saveOwnData(this.#id(), null).catch((error: unknown) => {
+      await engine.saveOwnData(this.#id(), { hasServed }).catch((error: unknown) => {
         // The successor must not wait for a copy. `status` names the directory.
         log.warn('agent.data-not-saved', { container: task.containerName, error: String(error) });
         engine.keepChanges(this.#id(), keptChangesName(task));
@@ -533,6 +534,8 @@ export class TaskDriver {
 }
 
 const retryMs = 5_000;
+/** A new container that has been left running for so long may have done work, although it was never ready. */
+const unreadyMsMax = 3_600_000;
 const deniedCode = 'ENGINE_PULL_DENIED';
 /** As Docker reports for a container that failed to start. */
 const failedStartCode = 128;

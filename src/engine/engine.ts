@@ -63,8 +63,8 @@ export type Engine = {
   readonly fileChanges: (containerId: string) => AsyncIterable<FileChange>;
   /** The databases and uploads among them. All that is written in the `named` paths counts, too. */
   readonly ownData: (containerId: string, named?: readonly string[]) => Promise<OwnData[]>;
-  /** Copies one such place of a stopped container into a volume. null: all of them, into kept volumes. */
-  readonly saveOwnData: (containerId: string, wanted: OwnDataWanted | null) => Promise<void>;
+  /** Copies one such place of a stopped container into a volume, or all of them into kept volumes. */
+  readonly saveOwnData: (containerId: string, how: OwnDataWanted | OwnDataLeft) => Promise<void>;
   /** Moves all that a stopped container has written to a directory of this name, which outlasts its removal. */
   readonly keepChanges: (containerId: string, name: string) => void;
   /** The paths of these directories, until somebody deletes them. */
@@ -81,6 +81,9 @@ export type KeptByPrune = {
   readonly hasContainer: (id: string) => boolean;
   readonly hasVolume: (volume: VolumeInfo) => boolean;
 };
+
+/** The container is being removed. Unless it has served, all its files count as unknown ones, which expire. */
+export type OwnDataLeft = { readonly hasServed: boolean };
 
 /** A path, and the volume that it becomes. Without `labels`, or if that volume exists, the files are kept beside it. */
 export type OwnDataWanted = {

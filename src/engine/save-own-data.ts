@@ -11,7 +11,7 @@ import { volumeKeyOf } from '../model/generated-keys.ts';
 import { diskSpace, fileFacts, freeBytes, removeTree } from '../os/files.ts';
 import { closeRootfs, openRootfs, type Rootfs } from '../os/rootfs.ts';
 import { treeSizes } from '../os/tree-size.ts';
-import type { Engine, OwnDataWanted } from './engine.ts';
+import type { Engine, OwnDataLeft, OwnDataWanted } from './engine.ts';
 import { described, type OwnPlace, placesOf } from './own-data.ts';
 import { copyUp } from './volume/copy-up.ts';
 import { lastReserveOf, withinRoom } from './volume/room.ts';
@@ -34,8 +34,9 @@ const droppedNamesMax = 5;
 export async function saveOwnData(
   { engine, log }: { readonly engine: Engine; readonly log: Log },
   id: string,
-  wanted: OwnDataWanted | null,
+  how: OwnDataWanted | OwnDataLeft,
 ): Promise<void> {
+  const wanted = 'path' in how ? how : null;
   const container = engine.containers.get(id);
   if (container?.startedMs == null) return;
   const saved = (await engine.volumes.list()).flatMap(({ labels }) =>
@@ -43,7 +44,8 @@ export async function saveOwnData(
   );
   const named = wanted === null ? saved : [wanted.path];
   // The unknown files come first, because dropping some makes room on a full disk.
-  for (const place of (await placesOf(engine, id, { named, limit: Infinity })).toReversed()) {
+  for (const found of (await placesOf(engine, id, { named, limit: Infinity })).toReversed()) {
+    const place = 'hasServed' in how && !how.hasServed ? { ...found, isUnknown: true } : found;
     if (wanted === null ? saved.includes(place.path) : wanted.path !== place.path) continue;
     const saving = { container, place, wanted };
     if (place.isUnknown !== true) await save(engine, saving);

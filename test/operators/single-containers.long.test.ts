@@ -159,3 +159,39 @@ test('`up` in a second checkout only warns of the files in the first', async () 
   expect(await run('compose up -d', machines[0], '/srv/b')).toMatch(/WARN.*\/srv\/a/);
   expect(mounts()).toEqual(['1 n1 /srv/b']);
 });
+
+test('`service scale` starts a replica that was stopped', async () => {
+  const { write, release, run, versions } = await scene();
+  release(1);
+  write({ web: { image: 'web:latest', deploy: { replicas: 2 } } });
+  await run(deploy);
+  await run('stop app-web-1');
+  await run('service scale app_web=1');
+  expect(versions()).toEqual([1]);
+});
+
+test('removing a placement preference that a service lacks replaces no container', async () => {
+  const { write, release, run, ids } = await scene();
+  release(1);
+  write({ web: { image: 'web:latest' } });
+  await run(deploy);
+  const before = ids();
+  await run('service update --placement-pref-rm spread=node.labels.zone app_web');
+  expect(ids()).toEqual(before);
+});
+
+test('`depends_on.restart` also applies if the replaced dependency had crashed', async () => {
+  const { write, release, run, running, machines, world } = await scene();
+  const { engine } = machines[0];
+  const idOf = (name: string) => running().find((one) => one.service === name).id;
+  const web = { image: 'web:latest', depends_on: { db: { condition: 'service_started', restart: true } } };
+  release(1);
+  write({ db: { image: 'web:latest' }, web });
+  await run('compose up -d');
+  const { pid } = engine.containers.get(idOf('web'));
+  engine.exit(idOf('db'), 1);
+  await world.pass(1_000);
+  write({ db: { image: 'web:latest', environment: { A: 'b' } }, web });
+  await run('compose up -d');
+  expect(engine.containers.get(idOf('web')).pid).not.toBe(pid);
+});

@@ -17,7 +17,7 @@ export function clusterMetrics({ queries, clock }: NodeParts, { records }: Manag
       ['node_memory_bytes', 'Its memory.', (one) => one.memoryBytes],
     ]),
     ...serviceMetrics(queries),
-    ...runMetrics(queries),
+    ...runMetrics(queries, clock.nowMs()),
     ...metricsOf(
       standbyStatuses(queries.view(), clock.nowMs()),
       ({ projectName, volume }) => ({ project: projectName ?? '', volume }),

@@ -5,7 +5,7 @@ import { type Metric, metricsOf, seconds } from './metric.ts';
 import { allRunsOf } from '../../cluster/schedules/frequent-runs.ts';
 
 /** The last success and the last result of each job, backup schedule and repository. */
-export function runMetrics(queries: Queries): Metric[] {
+export function runMetrics(queries: Queries, nowMs: number): Metric[] {
   return [
     // NOTE: Prometheus has a label `job` of its own.
     ...metricsOf(
@@ -27,7 +27,10 @@ export function runMetrics(queries: Queries): Metric[] {
     ...metricsOf(
       queries
         .records(backupRecords)
-        .map((one) => ({ ...one, value: { ...one.value, runs: allRunsOf(queries.view(), one.key) } })),
+        .map((one) => ({
+          ...one,
+          value: { ...one.value, runs: allRunsOf(queries.view(), one.key, nowMs) },
+        })),
       ({ key }) => ({ name: key }),
       [
         [

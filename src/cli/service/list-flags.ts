@@ -188,7 +188,11 @@ function placement<Value>(
     (values, service) => {
       const deploy = deployOf(service);
       const list = next(deploy.placement[key] ?? [], values.map(parse));
-      return { deploy: { ...deploy, placement: { ...deploy.placement, [key]: list } } };
+      // An empty list would count as another placement, and replace the containers.
+      const { [key]: _, ...others } = deploy.placement;
+      return {
+        deploy: { ...deploy, placement: list.length === 0 ? others : { ...others, [key]: list } },
+      };
     };
   const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
   return {

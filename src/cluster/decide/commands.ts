@@ -303,8 +303,16 @@ export function decideScale(
   if (tooLarge.length > 0) throw refusalOf(tooLarge);
   return services.flatMap((service) => {
     const replicas = options.replicas[service.name];
-    if (replicas === undefined || (replicas === service.replicas && service.isScaledByHand === true))
-      return [];
+    if (replicas === undefined) return [];
+    // The command asks for so many running containers, so those that were stopped one by one start again.
+    const stopped = tasksOfService(view, service.id).filter(
+      (one) =>
+        service.desired === 'running' &&
+        one.slot <= replicas &&
+        one.desired === 'stopped' &&
+        !one.isDone,
+    );
+    if (replicas === service.replicas && service.isScaledByHand === true) return wake(service, stopped);
     if (isGlobal(service))
       throw new AppError({
         code: 'CLUSTER_SCALE_REFUSED',
@@ -323,7 +331,10 @@ export function decideScale(
         hint: 'remove container_name from the compose file',
       });
     }
-    return [put(withLastChange(service, { ...service, ...scaled(service, replicas) }))];
+    return [
+      put(withLastChange(service, { ...service, ...scaled(service, replicas) })),
+      ...wake(service, stopped),
+    ];
   });
 }
 

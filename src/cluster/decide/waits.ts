@@ -59,7 +59,7 @@ export function waitsOfBackups(view: View, projectName: string | undefined): str
     }) => {
       const isShown =
         projectName === undefined || (source.kind === 'application' && source.name === projectName);
-      const wait = allRunsOf(view, key).find((one) => one.state === 'running')?.message;
+      const wait = allRunsOf(view, key, view.timeMs).find((one) => one.state === 'running')?.message;
       return isShown && wait !== undefined ? `the backup of schedule ${key} is ${wait}` : [];
     },
   );

@@ -137,7 +137,7 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
 function lateFrequentBackup({ view, nowMs }: Facts, name: string, fix: Finding['fix']): Failure | null {
   const frequency = frequencyOf(view, name);
   if (frequency === null) return null;
-  const runs = allRunsOf(view, name);
+  const runs = allRunsOf(view, name, nowMs);
   if (runs.filter((one) => !isOpen(one))[1]?.state === 'failed' && lastResult(runs)?.state === 'failed')
     return failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs, fix });
   const open = recordOf(view, frequentRecords, name)?.value.runs.find(isOpen);

@@ -6,6 +6,9 @@ import { isOneOff, isWorking } from '../decide/run-once.ts';
 import { recordOf } from '../state/records.ts';
 import { get, revisionsOfProject, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 
+/** By how much the clocks of two leaders may differ. */
+const skewMsMax = 60_000;
+
 /** How often a schedule makes backups now; null if it only has its `cron`. */
 export function frequencyOf(view: View, name: string): Frequency | null {
   const everyMs = recordOf(view, backupRecords, name)?.value.plan.everyMs;
@@ -15,10 +18,14 @@ export function frequencyOf(view: View, name: string): Frequency | null {
 }
 
 /** The runs of a schedule, together with its frequent ones; newest first. */
-export function allRunsOf(view: View, name: string): readonly Run[] {
+export function allRunsOf(view: View, name: string, nowMs: number): readonly Run[] {
   const runs = recordOf(view, backupRecords, name)?.value.runs ?? [];
   const frequent = recordOf(view, frequentRecords, name)?.value.runs;
-  return frequent === undefined ? runs : [...runs, ...frequent].toSorted((a, b) => b.timeMs - a.timeMs);
+  // A run in the future was made while a clock was wrong, and must not hide the results since.
+  const orderOf = ({ timeMs }: Run): number => (timeMs > nowMs + skewMsMax ? 0 : timeMs);
+  return frequent === undefined
+    ? runs
+    : [...runs, ...frequent].toSorted((a, b) => orderOf(b) - orderOf(a));
 }
 
 /** When the next frequent run begins, which is an interval after the last run of any kind; null: never. */
@@ -26,8 +33,7 @@ export function nextFrequentMs(view: View, name: string, nowMs: number): number 
   const frequency = frequencyOf(view, name);
   if (frequency === null || recordOf(view, backupRecords, name)?.value.pausedMs !== undefined)
     return null;
-  // NOTE: a run in the future means that a clock was wrong.
-  const starts = allRunsOf(view, name).flatMap(({ startedMs = Infinity }) =>
+  const starts = allRunsOf(view, name, nowMs).flatMap(({ startedMs = Infinity }) =>
     startedMs <= nowMs ? startedMs : [],
   );
   return Math.max(nowMs, Math.max(...starts) + frequency.intervalMs);

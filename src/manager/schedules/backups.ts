@@ -80,7 +80,7 @@ export function createBackups(parts: ScheduleParts): Backups {
       recordsOf(store.view(), backupRecords).map(({ key, value }) => ({
         ...value,
         name: key,
-        runs: allRunsOf(store.view(), key),
+        runs: allRunsOf(store.view(), key, clock.nowMs()),
         nextMs: nextFrequentMs(store.view(), key, clock.nowMs()) ?? nextBackupMs(value, now()),
       })),
     put: (name, plan) =>
@@ -102,7 +102,9 @@ export function createBackups(parts: ScheduleParts): Backups {
           frequent === undefined
             ? (known?.runs ?? [])
             : keptRuns(
-                allRunsOf(view, name).filter((one) => !isOpen(one) || !frequent.runs.includes(one)),
+                allRunsOf(view, name, clock.nowMs()).filter(
+                  (one) => !isOpen(one) || !frequent.runs.includes(one),
+                ),
               );
         const record = {
           plan,

@@ -21,7 +21,9 @@ const aspects: Readonly<Record<string, (one: Container, before: Scene) => string
     const former = before.containers.find(({ id }) => id === one.id);
     // Swarm replaces a task where Flotilla starts its container again.
     if (former === undefined || (one.isTask && former.startedAt !== one.startedAt)) return 'new';
-    return former.startedAt === one.startedAt || one.state === 'crashing' ? 'kept' : 'started again';
+    return former.startedAt === one.startedAt || [one, former].some(({ state }) => state === 'crashing')
+      ? 'kept'
+      : 'started again';
   },
 };
 

@@ -49,8 +49,11 @@ export const intended: readonly Intended[] = [
     quote:
       'A container is also replaced if the content of a secret, a config, an `env_file` or a [mounted file]',
     explains: ({ aspect, service, ours }, turn) =>
-      /^(?:identity|data)$/.test(aspect) &&
-      /new|empty/.test(ours) &&
+      (aspect === 'files'
+        ? containersOf(turn.ours.after, service).every(({ id }) =>
+            turn.ours.before.containers.every((one) => one.id !== id),
+          )
+        : /^(?:identity|data)$/.test(aspect) && /new|empty/.test(ours)) &&
       hasEdited(turn, /^write (?:token|settings|file|bind)/) &&
       containersOf(turn.ours.after, service).some(
         (one) => /token|settings|file|bind/.test(Object.keys(one.files).join()) || one.pid === 0,
@@ -58,9 +61,8 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: '`deploy.update_config`, `deploy.labels` and `depends_on` change without a new container.',
-    explains: ({ aspect, service, docker }, turn) =>
-      aspect === 'identity' &&
-      docker.includes('new') &&
+    explains: ({ aspect, service, docker, ours }, turn) =>
+      (aspect === 'identity' ? docker.includes('new') : docker === 'created' && ours === 'stopped') &&
       hasEdited(
         turn,
         new RegExp(
@@ -78,7 +80,7 @@ export const intended: readonly Intended[] = [
     quote: "The directory, the name of the compose file and the manager don't count as changes.",
     explains: ({ aspect, service, ours }, turn) =>
       aspect === 'identity' &&
-      ours.includes('kept') &&
+      !ours.includes('new') &&
       containersOf(turn.ours.after, service).some((one) => 'BUILT' in one.variables) &&
       hasEdited(turn, /^cd |watch.* &$/),
   },
@@ -112,7 +114,7 @@ export const intended: readonly Intended[] = [
     quote: 'A command for some services keeps it if others use it, and warns.',
     explains: ({ aspect }, turn) =>
       turn.ours.stderr.includes('WARN CLUSTER_NETWORK_IN_USE') ||
-      (/not connected to network|has active endpoints/.test(turn.docker.stderr) &&
+      (/not connected to (?:the )?network|has active endpoints/.test(turn.docker.stderr) &&
         hasEdited(turn, /^declare networks/)) ||
       (aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/)),
   },
@@ -279,8 +281,10 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'So is a taken port with `mode: host`.',
-    explains: (_, { step, earlier, ours }) =>
-      ours.stderr.includes('CLUSTER_PORT_IN_USE') &&
+    // Swarm's task waits instead, and starts when the other service is removed.
+    explains: (one, { step, earlier, ours }) =>
+      (ours.stderr.includes('CLUSTER_PORT_IN_USE') ||
+        (/^(?:stack|service) rm/.test(step) && one.ours === '')) &&
       !step.startsWith('compose ') &&
       earlier.some((one) => /mode\W+host/.test(one)),
   },

@@ -1,5 +1,5 @@
 import type { Step } from '../steps.ts';
-import { beganAlike, differencesOf, isTelling } from './differences.ts';
+import { beganAlike, type Difference, differencesOf, isTelling } from './differences.ts';
 import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
@@ -8,6 +8,7 @@ import type { Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
 import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf } from './turn.ts';
+import { checkoutOf } from './workspace.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -44,6 +45,9 @@ export async function judge(
       workspace: player.workspace,
       docker,
       ours: { ...result, before, after: await player.look() },
+      unplaced: turns.flatMap(
+        ({ ours }) => /CLUSTER_NO_NODE: (\w+)-(\w+)-/.exec(ours.stderr)?.slice(1).join('_') ?? [],
+      ),
       rehearsal:
         steps[index - 1] === step.replace('compose ', 'compose --dry-run ') &&
         step.startsWith('compose ')
@@ -114,9 +118,20 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   return differencesOf(turn).filter(
     (one) =>
       isCompared(one) &&
+      !isFaultOfDocker(one, turn) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
+}
+
+/** Whether Docker has lost a race of its own, has missed a failure in a dry run, or runs an older file than the user's. */
+function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace }: Turn): boolean {
+  // Swarm removes the networks of a stack some time after `stack rm` has returned.
+  if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // Docker's dry run foresees no failure. The next step shows whether ours was right.
+  if (step.includes('--dry-run')) return aspect === 'exit' && docker.code === 0;
+  const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
+  return aspect === 'files' && step.includes('watch') && ours.split(' ').includes(written);
 }
 
 /** The data that both engines had, that a container of Docker still has, and that Flotilla has deleted. */

@@ -88,6 +88,17 @@ test('uploads are kept although they are larger than the free space', async () =
   await ok(`volume rm ${name}`);
 }, 60_000);
 
+test('the files of a version that never became ready expire, and raise no alarm', async () => {
+  const Dockerfile = readFileSync(join(cwd, 'Dockerfile'), 'utf8');
+  writeFileSync(join(cwd, 'Dockerfile'), `${Dockerfile}\nCMD echo rows >uploads/a.db; exit 1`);
+  expect((await world.run('deploy -p notes'.split(' '), { cwd, timeoutMs: 60_000 })).code).toBe(1);
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile);
+  await deploy();
+  expect(await ok('volume kept')).toMatch(/uploads\.written.* in 6 days|uploads\.written.* in 7 days/);
+  expect(await status()).not.toContain('it runs without the files');
+  for (const name of await kept()) await ok(`volume rm ${name}`);
+}, 120_000);
+
 test('the container runs again if its new volume has no room', async () => {
   await write('uploads/film.mp4', 120);
   const { code, stderr } = await world.run('volume add /app/uploads -p notes'.split(' '));

@@ -32,7 +32,7 @@ export class Programs {
         named.map((path) =>
           described(machine.engine.containers.get(id), { path, form: 'directory', files: [] }),
         ),
-      saveOwnData: (_id: string, wanted) => machine.process.clock.sleep(wanted === null ? 1 : 500),
+      saveOwnData: (_id: string, wanted) => machine.process.clock.sleep('path' in wanted ? 500 : 1),
     });
     Object.assign(volumes, {
       isEmpty: async (volumeName: string) => sizeOf(this.#pathOf({ volumeName })).fileCount === 0,
