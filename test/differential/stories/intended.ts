@@ -82,7 +82,7 @@ export const intended: readonly Intended[] = [
       aspect === 'identity' &&
       !ours.includes('new') &&
       containersOf(turn.ours.after, service).some((one) => 'BUILT' in one.variables) &&
-      hasEdited(turn, /^cd |watch.* &$/),
+      (hasEdited(turn, /^cd |watch.* &$/) || turn.step.includes('watch')),
   },
   {
     quote: 'Its named volumes are [kept for a week]',
@@ -198,6 +198,16 @@ export const intended: readonly Intended[] = [
     quote: 'The rollback is refused if a secret or config of that version has been removed.',
     explains: (_, { step, ours }) =>
       step.includes('rollback') && ours.stderr.includes('which has been removed'),
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: (_, { docker, ours }) =>
+      ours.code === 0 && /is missing dependency|have a conflicting target/.test(docker.stderr),
+  },
+  {
+    quote: 'A change of `placement` replaces the containers',
+    explains: ({ aspect }, { step }) =>
+      aspect === 'identity' && /--(?:constraint|placement-pref|replicas-max)/.test(step),
   },
   {
     quote: 'A missing external volume is an error.',
