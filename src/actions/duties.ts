@@ -1,3 +1,4 @@
+import { hasOwnData } from '../cluster/decide/locations/own-data.ts';
 import type { Duty } from '../manager/runner.ts';
 import { importRecords } from '../model/backups/docker-import.ts';
 import { copyRecords, restoreRecords } from '../model/backups/records.ts';
@@ -60,6 +61,11 @@ export function dutiesOf(
       isNeeded: (objects) =>
         objects.some((one) => one.kind === 'volume' && keptUntilMs(one) !== undefined),
       load: async () => [(await import('./volume-data/put-back.ts')).expiredVolumes(context)],
+    },
+    savedData: {
+      isNeeded: (objects, view) =>
+        objects.some((one) => one.kind === 'service' && hasOwnData(view, one)),
+      load: async () => [(await import('./own-data/recorder.ts')).savedDataRecorder(context)],
     },
     removedApplications: {
       isNeeded: (objects) => hasRecordOf(objects, removalRecords),

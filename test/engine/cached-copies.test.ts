@@ -143,3 +143,17 @@ test('keeping and reclaiming a copy do not wait until others have given way', as
   await stuck.reclaim(dir);
   expect(await stuck.bytesOnDiskOf(dir)).toBe(0);
 });
+
+test('the copy of a standby is listed, and only gives way to the applications', async () => {
+  const busy = join(dir, 'copies', 'busy');
+  mkdirSync(busy, { recursive: true });
+  await copies.keep(busy, { usedBytes: 400, freedBytes: 0, isBusy: true, hasOriginal: () => true });
+  await keep('small', 100);
+  expect([left(), copies.usage().sizeBytes]).toEqual([['busy', 'small'], 500]);
+  freeBytes = 50;
+  await copies.giveWay();
+  expect(left()).toEqual(['busy']);
+  freeBytes = 49;
+  await clock.advance(5_000);
+  await expect.poll(left).toEqual([]);
+});

@@ -8,6 +8,7 @@ import { Generations } from '../../engine/volume/generations.ts';
 import { roomIn } from '../../engine/volume/room.ts';
 import {
   dropStillCopy,
+  restStillCopy,
   stillCopyOf,
   takeStillCopy,
   writersOf,
@@ -85,9 +86,9 @@ async function perform(
         ? generations.removeAll()
         : generations.removeBefore(step.generation));
       toldStatuses(engine).set(step.id, step.statuses ?? []);
-      if (step.statuses === undefined) await dropStillCopy(engine, stillIdOf(step));
-      else times.arrived.set(step.id, times.taken.get(step.id) ?? -Infinity);
-      return {};
+      if (step.statuses === undefined) return dropStillCopy(engine, stillIdOf(step)).then(() => ({}));
+      times.arrived.set(step.id, times.taken.get(step.id) ?? -Infinity);
+      return restStillCopy(engine, stillIdOf(step)).then(() => ({}));
   }
 }
 

@@ -20,7 +20,8 @@ import { hasTriggers, isJob } from '../../model/services/service-kinds.ts';
 import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
-import { canBeSetAside, type Dropping } from './locations/set-aside.ts';
+import { hasOwnData } from './locations/own-data.ts';
+import { canBeSetAside, type Dropping, isBeingRemoved } from './locations/set-aside.ts';
 import { isGlobal } from './neighbours.ts';
 import { nextRestartCount } from './replica.ts';
 import { refuseReplicas } from './replicas.ts';
@@ -165,8 +166,11 @@ export function decideDown(view: View, options: DownOptions): Change[] {
   const isWhole = options.services.length === 0;
   if (!isWhole) refuseUnknown(all, options);
   const leaving = leavingServices(all, options);
-  // Like Docker Compose, this keeps the anonymous volumes of orphans.
-  const losesVolumes = (one: ServiceObject): boolean => options.removeVolumes && !isOrphan(one, options);
+  // `app rm` keeps the files outside volumes, too. Like Docker Compose, this keeps the anonymous volumes of orphans.
+  const losesVolumes = (one: ServiceObject): boolean =>
+    options.removeVolumes &&
+    !isOrphan(one, options) &&
+    !(isBeingRemoved(view, projectName) && hasOwnData(view, one));
   const changes: Change[] = leaving
     .filter(
       (one) =>

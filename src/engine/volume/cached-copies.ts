@@ -9,6 +9,8 @@ export type CachedCopy = {
   readonly usedBytes: number;
   /** What its removal frees for certain. */
   readonly freedBytes: number;
+  /** It is used every few minutes. So it stays until the applications need the space, and is not counted as spare. */
+  readonly isBusy?: boolean;
   /** A copy must not outlive data that somebody has removed. */
   readonly hasOriginal: () => boolean | Promise<boolean>;
 };
@@ -77,12 +79,14 @@ export class CachedCopies {
   /** Removes the copies that are too large even alone, and then the oldest of each disk until it can spare the rest. */
   async giveWay(): Promise<void> {
     await this.#removeUnless((entry, disk) => {
+      if (entry.isBusy === true) return !isBelow('reserve', disk);
       const othersBytes = this.#bytesOn(entry.device, 'freedBytes') - entry.freedBytes;
       return bytesAbove('low', disk) + othersBytes >= 2 * entry.usedBytes;
     });
     await this.#removeUnless(
-      ({ device }, disk) =>
-        !isBelow('low', disk) && bytesAbove('low', disk) >= 2 * this.#bytesOn(device, 'usedBytes'),
+      ({ device, isBusy = false }, disk) =>
+        isBusy ||
+        (!isBelow('low', disk) && bytesAbove('low', disk) >= 2 * this.#bytesOn(device, 'usedBytes')),
     );
   }
 
@@ -139,7 +143,8 @@ export class CachedCopies {
   }
 
   #bytesOn(device: number, kind: 'usedBytes' | 'freedBytes'): number {
-    return this.#entries.values().reduce((sum, one) => sum + (one.device === device ? one[kind] : 0), 0);
+    const spare = this.#entries.values().filter((one) => one.device === device && one.isBusy !== true);
+    return spare.reduce((sum, one) => sum + one[kind], 0);
   }
 }
 

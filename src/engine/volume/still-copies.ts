@@ -84,6 +84,13 @@ export async function keepStillCopy(
   await cachedCopies.keep(dir, { usedBytes, freedBytes, hasOriginal });
 }
 
+/** Leaves a copy for the next round of a standby, unless the applications need its space before that. */
+export async function restStillCopy(engine: Engine, id: string): Promise<void> {
+  const dir = placeOf(engine, id);
+  const usedBytes = await sizeOf(dir);
+  await cachedCopies.keep(dir, { usedBytes, freedBytes: 0, isBusy: true, hasOriginal: () => true });
+}
+
 export function stillCopyOf(engine: Engine, id: string, source: string): StillCopy {
   return { source, dir: join(placeOf(engine, id), sha256Hex(source).slice(0, 16)) };
 }

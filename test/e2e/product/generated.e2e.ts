@@ -106,3 +106,19 @@ test('a new domain is requested, and a server error comes with the last lines', 
   await needDebian('haproxy=haproxy');
   expect(await ok('domain add notes.localhost -p notes')).toMatch(/status 500[^]*no such table/);
 }, 120_000);
+
+test('`status` says that the files are missing after a container was replaced without a deployment', async () => {
+  await inWeb('echo rows >early.db');
+  await ok(`rm -f ${(await ok('compose -p notes ps -q web')).trim()}`);
+  await expect
+    .poll(async () => (await world.run(['status', 'notes'])).stdout, { timeout: 60_000 })
+    .toMatch(/runs without the files .* \/app\/early\.db/);
+}, 120_000);
+
+test('`app rm` names the files outside volumes, and keeps them', async () => {
+  await ok('deploy -p notes');
+  await inWeb('echo rows >late.db');
+  expect(await ok('app rm -p notes --force')).toMatch(/Kept for a week:[^]*\/app\/late\.db/);
+  const [kept] = /\S+late\S+/.exec(await ok('volume ls --kept -q'));
+  expect(await ok(`run --rm -v ${kept}:/kept busybox cat /kept/late.db`)).toBe('rows\n');
+}, 240_000);

@@ -16,6 +16,7 @@ import { backupRecords } from '../../../model/schedules/schedules.ts';
 import { permitRecords } from '../../confine/holdings.ts';
 import type { ManagerContext } from '../../context.ts';
 import { previewsOf, sourceRecords } from '../../git/records.ts';
+import { lastingTasks, ownDataOf } from '../../own-data/find.ts';
 import { dirOf } from '../../own-dirs/left-dirs.ts';
 import { variablesOf } from '../../revisions/variables.ts';
 import { imagesToRemove } from '../project-images.ts';
@@ -64,6 +65,9 @@ export async function belongingsOf(context: ManagerContext, project: string): Pr
       paths: queries
         .all('node')
         .flatMap(({ data = [] }) => data.flatMap(({ source }) => (isWithin(dir, source) ? source : []))),
+      'files outside volumes': (await ownDataOf(context, lastingTasks(context, project))).map(
+        (one) => one.path,
+      ),
       'former data': copiesOf(queries, project),
       variables: namesIn('production'),
     }),

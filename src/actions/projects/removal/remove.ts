@@ -13,6 +13,7 @@ import { removalRecords } from '../../../model/removed-applications.ts';
 import type { ManagerContext } from '../../context.ts';
 import { removeOldImages } from '../../git/old-images.ts';
 import { forgetRuns, sourceRecords } from '../../git/records.ts';
+import { syncSavedData } from '../../own-data/find.ts';
 import { keepVariables, removeVariables } from '../../revisions/variables.ts';
 import {
   belongingsOf,
@@ -45,6 +46,7 @@ export async function* removeWhole(
   for await (const event of leader.events(downProject, { project, body }, signal))
     if (event.kind !== 'done') yield event;
   signal.throwIfAborted();
+  await syncSavedData(context);
   // A volume that another application mounts has stayed, and still needs its backups.
   const staying = volumesOf(queries, project);
   const gone = volumes.filter((one) => !staying.includes(one));
@@ -59,7 +61,7 @@ export async function* removeWhole(
     table.remove(silenceRecords, silenceKey({ type: 'application', name: project }));
     removeVariables(table, project, ['tests', 'previews']);
     table.put(removalRecords, project, {
-      copies,
+      copies: [...new Set([...copies, ...copiesOf(queries, project)])],
       untilMs: clock.nowMs() + keptMs,
       variables: variablesDigestOf(table, project),
     });

@@ -50,7 +50,7 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
 }
 
 /** `app rm` keeps all the data of an application. */
-function isBeingRemoved(view: View, projectName: string | null): boolean {
+export function isBeingRemoved(view: View, projectName: string | null): boolean {
   const removal = recordOf(view, removalRecords, projectName ?? '')?.value;
   return removal !== undefined && removal.untilMs === undefined;
 }
