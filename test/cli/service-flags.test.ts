@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { declareServiceFlags, withFlags } from '../../src/cli/service/service-flags.ts';
+import { acceptValues } from '../../src/cli/switches.ts';
 import type { Service } from '../../src/model/project.ts';
 
 const bare: Service = { image: 'nginx', command: null, entrypoint: null };
@@ -8,6 +9,7 @@ const bare: Service = { image: 'nginx', command: null, entrypoint: null };
 function read(service: Service, isUpdate: boolean, args: readonly string[]): Service {
   const command = new Command().exitOverride();
   declareServiceFlags(command, { isUpdate });
+  acceptValues(command, args);
   command.parse([...args], { from: 'user' });
   return withFlags(service, command.opts(), {
     isUpdate,
@@ -67,7 +69,7 @@ test('`service update` adds, replaces and removes items, and keeps everything el
       { target: 80, published: '8080', protocol: 'tcp' },
       { mode: 'ingress', target: 80, published: '9090', protocol: 'tcp' },
     ],
-    deploy: { replicas: 2, resources: {}, placement: { constraints: [] } },
+    deploy: { replicas: 2, resources: {}, placement: {} },
   });
   expect(read(known, true, [])).toEqual(known);
 });
@@ -88,4 +90,23 @@ test('`--network` has the fields that it has for `run`, and ignores none', () =>
   expect(() => read(bare, false, ['--network', 'name=front,colour=red'])).toThrow(
     '"colour" is not supported',
   );
+});
+
+test('`service update` turns a switch off', () => {
+  const known = { ...bare, init: true, read_only: true, tty: true };
+  expect(read(known, true, ['--init=false', '--read-only=false'])).toEqual({
+    ...known,
+    init: false,
+    read_only: false,
+  });
+});
+
+test.for(['53', '53/tcp', '8053:53', 'target=53'])('`--publish-rm %s` leaves the UDP port', (port) => {
+  const ports = ['tcp', 'udp'].map((protocol) => ({ target: 53, published: '8053', protocol }));
+  expect(read({ ...bare, ports }, true, ['--publish-rm', port]).ports).toEqual([ports[1]]);
+});
+
+test('removing from lists that a service does not have changes nothing', () => {
+  const args = ['mount', 'env', 'label', 'dns', 'secret', 'host'].flatMap((one) => [`--${one}-rm`, 'x']);
+  expect(read(bare, true, args)).toEqual(bare);
 });

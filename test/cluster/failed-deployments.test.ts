@@ -7,6 +7,8 @@ import {
   decideStop,
 } from '../../src/cluster/decide/commands.ts';
 import { refuseLostPorts } from '../../src/cluster/decide/docker-clients/claim-at-start.ts';
+import { servicePut, withPut } from '../../src/cluster/decide/docker-clients/service-put.ts';
+import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
@@ -181,6 +183,32 @@ describe('after the update of a dependency was rolled back', () => {
     world.up({ ...repair, options: { ...repair.options, services: ['api'] } });
     world.settle(500);
     expect(serving(world)).toBe('api:3 web:2');
+  });
+
+  test('a `service update` of the former version does not let the new dependents start', () => {
+    const world = worldWith(behaviours);
+    up(world, shop('api:1', 'web:1'));
+    up(world, shop('api:2', 'web:2'));
+    const spec = { ...shop('api:1', 'web:1').api, environment: { LOG: 'debug' } };
+    const put = servicePut(world.view, {
+      projectName: 'shop',
+      serviceName: 'api',
+      spec,
+      isForced: false,
+    });
+    command(world, (view) => withPut(view, put, decideStack(view, put, world.idGenerator).changes, 1));
+    expect(serving(world)).toBe('api:1 web:1');
+    expect([up(world, shop('api:1', 'web:2')), serving(world)]).toEqual(['reached', 'api:1 web:2']);
+  });
+
+  test('the command names the failure of the dependency, and not only that of its dependents', () => {
+    const world = worldWith(behaviours);
+    up(world, shop('api:1', 'web:1'));
+    const goal = { ...scope(['api', 'web']), goal: 'started', fromRevision: world.view.revision };
+    world.up(file(shop('api:2', 'web:2')));
+    for (let ticks = 0; ticks < 500 && judgeGoal(world.view, goal).kind === 'open'; ticks += 1)
+      world.tick();
+    expect(judgeGoal(world.view, goal).failures.map((one) => one.task.serviceName)).toContain('api');
   });
 
   test('`service rollback` does not bring the failed version, although it was scaled', () => {

@@ -129,3 +129,13 @@ test('an update without a version is refused if the service changes before the u
   store(world, first);
   expect(() => store(world, second)).toThrow('update out of sequence');
 });
+
+test('the port of another service of the stack is refused, so that it is not taken later', () => {
+  const spec = service({ ports: [{ target: 80, published: '8042', protocol: 'tcp' }] });
+  const world = withServices({ serviceName: 'db', spec }, {});
+  const update = servicePut(world.view, wanted({ spec, version: undefined }));
+  expect(decideStack(world.view, update, world.idGenerator)).toMatchObject({
+    isRefused: true,
+    diagnostics: [{ message: 'port 8042/tcp is published by service db of application shop' }],
+  });
+});

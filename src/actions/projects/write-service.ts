@@ -1,3 +1,6 @@
+import { canUpdateInPlace } from '../../cluster/decide/live-update.ts';
+import { runningImage } from '../../cluster/decide/docker-clients/kept-copies.ts';
+import type { PinnedImage } from '../../model/objects.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
@@ -28,14 +31,27 @@ export async function* writeService(
   // A forced update brings the deployed files again, and not those that have been edited since.
   for (const { cause, fix } of wanted.isForced ? await outdatedCopies(context, wanted.projectName) : [])
     yield { kind: 'warning', code: 'CLI_REMOTE_MOUNT', message: `${cause}; ${fix}` };
+  const image = wanted.isForced || resolveImage === 'always' ? null : imageToKeep(context, wanted);
   yield* up(
     context,
     { ...caller, nodeId, logins },
     {
       ...deployment,
+      ...(image && { images: { [wanted.serviceName]: image } }),
       options: { ...deployment.options, resolveImage },
       logins: { ...deployment.logins, ...storedLogins(logins) },
     },
     { goal, imagesOn: caller.nodeId },
   );
+}
+
+/** A change that needs no new containers, such as a scale, doesn't replace them because their tag has been built again. */
+function imageToKeep(
+  { queries }: ManagerContext,
+  { projectName, serviceName, spec }: ServicePut,
+): PinnedImage | null {
+  const service = queries.services(projectName).find((one) => one.name === serviceName);
+  const canStay =
+    service?.desired === 'running' && canUpdateInPlace(service, { spec, refs: service.refs });
+  return canStay && service.spec.image === spec.image ? runningImage(queries.view(), service) : null;
 }

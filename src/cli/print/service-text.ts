@@ -13,8 +13,9 @@ export function inspectedService({ summary, spec, previousSpec }: InspectedServi
   return {
     ...metaOf(summary),
     Spec: present,
-    ...(previousSpec === undefined ? {} : { PreviousSpec: specOf(previousSpec) }),
+    // A template may ask for these two even if the service has none.
+    PreviousSpec: previousSpec && specOf(previousSpec),
     Endpoint: { Spec: present.EndpointSpec, Ports: present.EndpointSpec.Ports },
-    ...(summary.update === null ? {} : { UpdateStatus: updateStatus(summary.update) }),
+    UpdateStatus: summary.update === null ? undefined : updateStatus(summary.update),
   };
 }

@@ -97,12 +97,11 @@ export const listFlags: readonly ListFlag[] = [
       const texts = new Set(added.map(textOf));
       return { ports: [...ports.filter((one) => !texts.has(textOf(one))), ...added] };
     },
-    remove: (values, { ports = [] }) => ({
-      ports: ports.filter(
-        ({ target, protocol = 'tcp' }) =>
-          !values.includes(`${target}`) && !values.includes(`${target}/${protocol}`),
-      ),
-    }),
+    remove: (values, { ports = [] }) => {
+      const textOf = ({ target, protocol = 'tcp' }: Port): string => `${target}/${protocol}`;
+      const gone = new Set(values.flatMap(portsOf).map(textOf));
+      return { ports: ports.filter((one) => !gone.has(textOf(one))) };
+    },
   },
   files('secret', 'secrets'),
   files('config', 'configs'),

@@ -74,16 +74,18 @@ export function withFlags(
   }
   for (const { flags, change } of switchFlags) {
     const name = nameIn(flags);
-    // NOTE: options that start with `--no-` are `true` by default.
-    const value = name.startsWith('no-')
-      ? options[optionKey(name.slice(3))] === false || undefined
-      : options[optionKey(name)];
-    if (typeof value === 'boolean') next = { ...next, ...change(value, next) };
+    // NOTE: options that start with `--no-` are `true` by default, and `--init=false` leaves a key without a value.
+    const isNegated = name.startsWith('no-');
+    const key = optionKey(isNegated ? name.slice(3) : name);
+    const isGiven = isNegated ? options[key] === false : key in options;
+    if (isGiven) next = { ...next, ...change(isNegated || options[key] === true, next) };
   }
   for (const { name, add, remove } of listFlags) {
     const gone = isUpdate ? textList(options[optionKey(`${name}-rm`)]) : [];
     const added = textList(options[optionKey(isUpdate ? `${name}-add` : name)]);
-    if (gone.length > 0) next = { ...next, ...remove(gone, next, context) };
+    // An empty list in place of none would count as a change, and replace the containers.
+    const left = gone.length === 0 ? [] : Object.entries(remove(gone, next, context));
+    next = { ...next, ...Object.fromEntries(left.filter(([key]) => key in next)) };
     if (added.length > 0) next = { ...next, ...add(added, next, context) };
   }
   const [capAdd, capDrop] = [textList(options['capAdd']), textList(options['capDrop'])];

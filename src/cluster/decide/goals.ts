@@ -90,7 +90,14 @@ function judgeContainers(view: View, scope: GoalScope): GoalVerdict {
     // The other services don't need the node that is missing, so the command has more to say about them.
     const isWaiting = results.some((one) => one.failures.length === 0 && !one.isReached);
     const errors = failures.map((one) => one.error);
-    return isWaiting && isOnlyCause('CLUSTER_NODE_DOWN', errors)
+    // A dependency only reports why its update has failed at the end of its rollback.
+    const isCauseToCome =
+      errors.every((one) => one.code === 'CLUSTER_DEPENDENCY_FAILED') &&
+      services.some(
+        (one, at) =>
+          presentUpdate(one)?.state === 'rollback_started' && results[at]?.failures.length === 0,
+      );
+    return isCauseToCome || (isWaiting && isOnlyCause('CLUSTER_NODE_DOWN', errors))
       ? { kind: 'open' }
       : { kind: 'failed', failures };
   }

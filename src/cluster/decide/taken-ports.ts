@@ -16,10 +16,12 @@ import { replicasOf } from './replicas.ts';
 import { unmetConstraint } from './schedule/filters.ts';
 import { spansNodes } from './spans.ts';
 import { problem, type Resolved } from './stack-objects.ts';
+import { isPassingPort } from './updates/passing-ports.ts';
 
 /**
- * Ports that other applications publish wherever the service could run: it could not start, and would take the
- * port later, as soon as the other application restarts. Stopped containers have released theirs.
+ * Ports that other services publish wherever the service could run: it could not start, and would take the port later,
+ * as soon as the other one restarts. Stopped containers have released theirs, and so will the services that this
+ * deployment changes or removes.
  */
 export function checkTakenPorts(
   view: View,
@@ -31,6 +33,13 @@ export function checkTakenPorts(
   if (options.noStart && isStandalone(project.name)) return [];
   const book = new PortBook(view);
   const all = allOf(view, 'node');
+  const changed = new Set(chosen.map(([name]) => name));
+  const isOfDeployment = (task: TaskObject): boolean =>
+    task.projectName === project.name &&
+    (changed.has(task.serviceName) ||
+      options.noStart ||
+      (options.removeOrphans && !(task.serviceName in project.services)) ||
+      isPassingPort(view, task));
   const found = chosen.flatMap(([name, spec]) => {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, options) === 0) return [];
     const constraints = spec.deploy?.placement?.constraints ?? [];
@@ -38,7 +47,7 @@ export function checkTakenPorts(
     const isSpanning = willSpan(view, spec, networks);
     return (spec.ports ?? []).flatMap((requested, index) => {
       const port = fixedPort(requested, isSpanning);
-      const holder = port === null ? null : holderOf(nodes, book, project.name, port);
+      const holder = port === null ? null : holderOf(nodes, book, port, isOfDeployment);
       if (port === null || holder === null) return [];
       return [
         problem({
@@ -54,17 +63,16 @@ export function checkTakenPorts(
   return found.slice(0, limits.diagnosticsMax);
 }
 
-/** A container of another application that has the port; null if there is a node where none has it. */
+/** A container that keeps the port; null if there is a node where none has it. */
 function holderOf(
   nodes: readonly NodeObject[],
   book: PortBook,
-  projectName: string,
   port: TaskPort,
+  isOfDeployment: (task: TaskObject) => boolean,
 ): TaskObject | null {
   const isOwn = (one: TaskObject): boolean =>
-    one.desired !== 'removed' && one.projectName === projectName && isAlive(one);
-  const isRival = (one: TaskObject): boolean =>
-    one.desired !== 'removed' && one.projectName !== projectName;
+    one.desired !== 'removed' && isOfDeployment(one) && isAlive(one);
+  const isRival = (one: TaskObject): boolean => one.desired !== 'removed' && !isOfDeployment(one);
   let found: TaskObject | null = null;
   for (const node of nodes) {
     const rival = book.holder(node.id, port, { isMeant: isRival });

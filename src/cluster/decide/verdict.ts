@@ -50,8 +50,11 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const hasFailed = ({ to }: Edge): boolean =>
-    to === service.failedDependency && hasFailure(project.services.get(to) ?? {});
+  const hasFailed = ({ to }: Edge): boolean => {
+    const dependency = to === service.failedDependency ? project.services.get(to) : undefined;
+    // `service update` changes what runs, which may be the former version. Only a deployment brings the new one.
+    return dependency !== undefined && (hasFailure(dependency) || dependency.putMs !== undefined);
+  };
   return combined([
     ...missingOwners(project, service),
     ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge) : verdictOfEdge(project, edge))),

@@ -45,9 +45,6 @@ export async function judge(
       workspace: player.workspace,
       docker,
       ours: { ...result, before, after: await player.look() },
-      unplaced: turns.flatMap(
-        ({ ours }) => /CLUSTER_NO_NODE: (\w+)-(\w+)-/.exec(ours.stderr)?.slice(1).join('_') ?? [],
-      ),
       rehearsal:
         steps[index - 1] === step.replace('compose ', 'compose --dry-run ') &&
         step.startsWith('compose ')

@@ -51,7 +51,7 @@ function withRelated({ workspace }: Turn, named: readonly string[]): Set<string>
 function mayChange(turn: Turn, service: string): boolean {
   const { step, workspace } = turn;
   const verb = verbOf(step).replace('interrupt ', '');
-  if (step === 'reboot' || step.startsWith('lose-node') || turn.unplaced?.includes(service)) return true;
+  if (step === 'reboot' || step.startsWith('lose-node')) return true;
   if (/--dry-run|^restart-daemon|^(?:secret|config|volume|network|image) /.test(step)) return false;
   if (/^(?:compose )?(?:build|pull|push|cp|exec)$/.test(verb)) return false;
   const named = namedBy(turn);

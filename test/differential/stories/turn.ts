@@ -12,8 +12,6 @@ export type Turn = {
   readonly ours: Outcome;
   /** Flotilla's outcome of the dry run of this step, if that came right before. */
   readonly rehearsal?: Outcome | undefined;
-  /** The services whose update has found no node. It goes on by itself once their port is free. */
-  readonly unplaced?: readonly string[];
 };
 
 /** `aspect` is `exit`, `state`, `law 3` or the like. `service` is empty if it concerns none. */

@@ -222,6 +222,21 @@ test('`service rollback` undoes the last change, and needs the former secret', a
   }
 }, 120_000);
 
+test('a scale keeps the containers although their tag was built again, and `--force` takes it', async () => {
+  const dockerfile = (version: string) => `FROM busybox\nENV VERSION=${version}\nSTOPSIGNAL KILL`;
+  const app = checkout('rebuilt', { Dockerfile: dockerfile('1') });
+  await app.ok('build -t rebuilt .');
+  await app.ok('service create --name rebuilt rebuilt sleep 1d');
+  expect(await app.ok('service inspect -f {{if(.UpdateStatus)}}updated{{end}} rebuilt')).toBe('');
+  app.write(dockerfile('2'), 'Dockerfile');
+  await app.ok('build -t rebuilt .');
+  const version = async () => app.ok(`exec ${await idOf('rebuilt-1')} env`);
+  await app.ok('service update --replicas 2 --label-add a=b rebuilt');
+  expect(await version()).toContain('VERSION=1');
+  await app.ok('service update --force rebuilt');
+  expect(await version()).toContain('VERSION=2');
+});
+
 test('a killed container of a stack returns with its version after a failed migration', async () => {
   const file = (command: string) => `services:
   migrate: {image: busybox, command: '${command}', deploy: {restart_policy: {condition: none}}}
