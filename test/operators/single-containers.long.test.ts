@@ -184,7 +184,10 @@ test('`depends_on.restart` also applies if the replaced dependency had crashed',
   const { write, release, run, running, machines, world } = await scene();
   const { engine } = machines[0];
   const idOf = (name: string) => running().find((one) => one.service === name).id;
-  const web = { image: 'web:latest', depends_on: { db: { condition: 'service_started', restart: true } } };
+  const web = {
+    image: 'web:latest',
+    depends_on: { db: { condition: 'service_started', restart: true } },
+  };
   release(1);
   write({ db: { image: 'web:latest' }, web });
   await run('compose up -d');

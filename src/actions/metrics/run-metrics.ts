@@ -25,12 +25,10 @@ export function runMetrics(queries: Queries, nowMs: number): Metric[] {
       ],
     ),
     ...metricsOf(
-      queries
-        .records(backupRecords)
-        .map((one) => ({
-          ...one,
-          value: { ...one.value, runs: allRunsOf(queries.view(), one.key, nowMs) },
-        })),
+      queries.records(backupRecords).map((one) => ({
+        ...one,
+        value: { ...one.value, runs: allRunsOf(queries.view(), one.key, nowMs) },
+      })),
       ({ key }) => ({ name: key }),
       [
         [

@@ -45,7 +45,7 @@ export async function* writeService(
   );
 }
 
-/** A change that needs no new containers, such as a scale, doesn't replace them because their tag has been built again. */
+/** A change that needs no new containers, such as a scale, keeps their image although its tag was built again. */
 function imageToKeep(
   { queries }: ManagerContext,
   { projectName, serviceName, spec }: ServicePut,

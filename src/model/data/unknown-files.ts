@@ -7,7 +7,7 @@ export type Sized = { readonly name: string; readonly sizeBytes: number };
 const negligibleBytes = 1_000_000;
 
 /**
- * Decides what gives way to a new copy of unknown files, which nobody has asked for. The files count as new on the disk,
+ * Decides what gives way to a new copy of unknown files, which nobody asked for. The files count as new on the disk,
  * because the next container probably writes them again. The oldest `copies` are `removed` to keep the disk above the
  * level `low`. The largest files are `dropped` if the disk would reach the level `warning` even without any copies.
  */

@@ -121,7 +121,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   );
 }
 
-/** Whether Docker has lost a race of its own, has missed a failure in a dry run, or runs an older file than the user's. */
+/** Whether Docker has lost its own race, has missed a failure in a dry run, or runs an older file than the user's. */
 function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace }: Turn): boolean {
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;

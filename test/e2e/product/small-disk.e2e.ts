@@ -58,7 +58,7 @@ test('the oldest copies of unknown files give way to a new one', async () => {
   }
   const names = outputs.map((one) => /Volume (\S+) +Kept/.exec(one)[1]);
   expect(outputs[3]).toMatch(new RegExp(`Volume ${names[1]} +Removed`));
-  expect((await kept()).sort()).toEqual(names.slice(2).sort());
+  expect(new Set(await kept())).toEqual(new Set(names.slice(2)));
   expect(await filesOf(names[3])).toBe('./model.onnx\n');
 }, 180_000);
 

@@ -141,7 +141,7 @@ export class TeamStory {
       const isBusy =
         status.waits !== undefined || status.problems.some((one) => one.kind === 'restore-unfinished');
       if (seen !== null && typeof seen.rows !== 'string' && !isBusy) return { rows: seen.rows, running };
-      const detail = `${app.name}: ${seen?.rows} ${JSON.stringify([status.problems, status.waits])}`;
+      const detail = `${app.name}: ${JSON.stringify([seen?.rows, status.problems, status.waits])}`;
       if (seconds === 120) throw new BrokenLaw({ law: 6, what: 'it stays down after a crash', detail });
     }
   }
