@@ -31,6 +31,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Admitted, Applied } from '../projects/deployment/apply.ts';
 import { deploymentRemarks, followDeployment } from '../projects/deployment/remarks.ts';
 import { startedServices } from '../projects/preflight.ts';
+import { hasOwnData } from '../../cluster/decide/locations/own-data.ts';
 import { lastingTasks, ownDataOf, syncSavedData, writtenOutsideBy } from './find.ts';
 import { StoppedWriters } from './stopped-writers.ts';
 
@@ -113,8 +114,12 @@ function appWith(
 /** Workers and migrations come last, so that a volume gets the files of the server. */
 function keepingTasks({ context, deployment }: Admitted): TaskObject[] {
   const tasks = lastingTasks(context, deployment.project.name);
+  // A generated service may get the user's first compose file.
+  const keepers = context.queries
+    .services(deployment.project.name)
+    .flatMap((one) => (hasOwnData(context.queries.view(), one) ? one.name : []));
   return startedServices(deployment)
-    .filter(([, one]) => keepsData(one, deployment.configFiles))
+    .filter(([name, one]) => keepsData(one, deployment.configFiles) || keepers.includes(name))
     .sort(
       ([, a], [, b]) =>
         Number(settingsOwnerOf(a) !== undefined) - Number(settingsOwnerOf(b) !== undefined),

@@ -122,3 +122,12 @@ test('`app rm` names the files outside volumes, and keeps them', async () => {
   const [kept] = /\S+late\S+/.exec(await ok('volume ls --kept -q'));
   expect(await ok(`run --rm -v ${kept}:/kept busybox cat /kept/late.db`)).toBe('rows\n');
 }, 240_000);
+
+test("the first compose file of one's own takes files into its volume, and names the others", async () => {
+  await ok('deploy -p notes');
+  await inWeb('mkdir uploads; echo picture >uploads/own; echo rows >own.db');
+  const file = 'services: {web: {build: ., volumes: [own:/app/uploads]}}\nvolumes: {own: {}}';
+  writeFileSync(join(cwd, 'compose.yaml'), file);
+  expect(await ok('deploy -p notes')).toMatch(/put-back \S+own/);
+  expect(await inWeb('cat uploads/own')).toBe('picture');
+}, 240_000);

@@ -1,6 +1,7 @@
 import { isGuarded } from '../../../cluster/decide/harms/intent.ts';
 import { filledTargetsOf } from '../../../cluster/decide/harms/covered-data.ts';
 import { lockData, requireDeployable } from '../../../manager/data-lock.ts';
+import { hasOwnData } from '../../../cluster/decide/locations/own-data.ts';
 import { keepsData } from '../../../model/generated-keys.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import type { ManagerContext } from '../../context.ts';
@@ -51,6 +52,7 @@ export async function* up(
   const { project, configFiles } = admitted.deployment;
   const mayCopyFiles =
     Object.values(project.services).some((one) => keepsData(one, configFiles)) ||
+    context.queries.services(name).some((one) => hasOwnData(context.queries.view(), one)) ||
     (isGuarded(admitted.deployment) &&
       filledTargetsOf(context.queries.view(), admitted.deployment).size > 0);
   if (!mayCopyFiles) return yield* followDeployment(await applyNow(admitted), deploymentRemarks);
