@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import {
+  decideDown,
   decideRestart,
   decideScale,
   decideStart,
@@ -123,6 +124,25 @@ describe.for([
     command(world, (view) => decideStop(view, scope(['web'])));
     command(world, (view) => decideStart(view, { ...scope(['web']), isAlone: true }).changes);
     isRepaired(world);
+  });
+
+  const down = { fileServices: null, removeOrphans: false, removeVolumes: false };
+  test.for([
+    ['stop', (view) => decideStop(view, scope(['migrate']))],
+    ['down', (view) => decideDown(view, { ...scope(['migrate']), ...down })],
+    ['scale', (view) => decideScale(view, { projectName: 'shop', replicas: { migrate: 0 } })],
+  ])('`%s` of the migration does not let the new version start', ([, decide]) => {
+    const world = failed();
+    command(world, decide);
+    isRepaired(world);
+  });
+
+  test('`stop` and `start` of all services bring back the version that served', () => {
+    const world = failed();
+    command(world, (view) => decideStop(view, scope()));
+    command(world, (view) => decideStart(view, scope()).changes);
+    expect(serving(world)).not.toContain('web:2');
+    expect([up(world, shop('fixed', 'web:3')), serving(world)]).toEqual(['reached', 'proxy web:3']);
   });
 
   test('a stopped site is not started by the next attempt', () => {

@@ -157,3 +157,17 @@ test('the copy of a standby is listed, and only gives way to the applications', 
   await clock.advance(5_000);
   await expect.poll(left).toEqual([]);
 });
+
+test('a copy that is being sent gives way afterwards, also after a failure, and is not sent again', async () => {
+  const busy = join(dir, 'copies', 'busy');
+  mkdirSync(busy, { recursive: true });
+  await copies.keep(busy, { usedBytes: 400, freedBytes: 0, isBusy: true, hasOriginal: () => true });
+  const sending = copies.whileUsed(busy, async () => {
+    freeBytes = 0;
+    await copies.giveWay();
+    throw new Error(`sent ${left().join()}`);
+  });
+  await expect(sending).rejects.toThrow('sent busy');
+  await expect.poll(left).toEqual([]);
+  expect(await copies.whileUsed(busy, async () => expect.unreachable())).toBe(false);
+});

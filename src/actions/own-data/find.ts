@@ -59,6 +59,8 @@ export async function syncSavedData(context: ManagerContext): Promise<VolumeObje
       (one) =>
         one.desired === 'present' && isUnknownCopy(one) && !hasUsers(queries.view(), 'volumes', one.id),
     );
+  // A volume that is removed while the nodes answer must not get its record back.
+  const known = new Set(queries.all('volume').map((one) => one.name));
   const lists = answersOf(
     await askNodes(context, {
       nodes: queries.all('node'),
@@ -71,6 +73,7 @@ export async function syncSavedData(context: ManagerContext): Promise<VolumeObje
       if (
         ownDataLabels.run in labels &&
         isOldCopy({ labels }) &&
+        !known.has(name) &&
         !queries.all('volume').some((one) => one.name === name)
       )
         await resources.createVolume({

@@ -11,6 +11,7 @@ import {
   restStillCopy,
   stillCopyOf,
   takeStillCopy,
+  withStillCopy,
   writersOf,
 } from '../../engine/volume/still-copies.ts';
 import { type Pipe, requireProgram } from '../../os/programs/program-pipe.ts';
@@ -70,7 +71,11 @@ async function perform(
     }
     case 'snapshot':
       times.taken.set(step.id, context.clock.monotonicMs());
-      return { snapshot: await snapshot(context, step, signal) };
+      return {
+        snapshot: await snapshot(context, step, signal).finally(() =>
+          restStillCopy(engine, stillIdOf(step)),
+        ),
+      };
     case 'send':
       return send(engine, step, { pipe, signal }).then(() => ({}));
     case 'receive':
@@ -86,9 +91,9 @@ async function perform(
         ? generations.removeAll()
         : generations.removeBefore(step.generation));
       toldStatuses(engine).set(step.id, step.statuses ?? []);
-      if (step.statuses === undefined) return dropStillCopy(engine, stillIdOf(step)).then(() => ({}));
-      times.arrived.set(step.id, times.taken.get(step.id) ?? -Infinity);
-      return restStillCopy(engine, stillIdOf(step)).then(() => ({}));
+      if (step.statuses === undefined) await dropStillCopy(engine, stillIdOf(step));
+      else times.arrived.set(step.id, times.taken.get(step.id) ?? -Infinity);
+      return {};
   }
 }
 
@@ -141,10 +146,12 @@ async function send(
   { pipe, signal }: { readonly pipe: Pipe; readonly signal: AbortSignal },
 ): Promise<void> {
   const volume = await volumeNamed(engine, step.name);
-  if (volume === null || stateOf(engine).taken.get(step.id) !== step.generation)
-    throw changed(`the still copy of volume ${step.name} is gone`);
+  const gone = changed(`the still copy of volume ${step.name} is gone`);
+  if (volume === null || stateOf(engine).taken.get(step.id) !== step.generation) throw gone;
   const { dir } = copyToSend(engine, stillIdOf(step), volume);
-  await sendTree({ dir, configPath: join(dir, 'rsyncd.conf') }, pipe, signal);
+  const sending = (): Promise<void> =>
+    sendTree({ dir, configPath: join(dir, 'rsyncd.conf') }, pipe, signal);
+  if (!(await withStillCopy(engine, stillIdOf(step), sending))) throw gone;
 }
 
 async function volumeNamed(engine: Engine, name: string): Promise<VolumeInfo | null> {

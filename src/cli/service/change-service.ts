@@ -90,11 +90,20 @@ async function withChange(
   const client = await context.daemon();
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
+  const flagged = withFlags(spec, withKeys(options, { spec, known, context }), {
+    isUpdate: true,
+    context,
+  });
+  const { networks, ...unconnected } = flagged;
+  const losesNetworks = isEqual(networks, {}) && !isEqual(spec.networks, {});
+  if (losesNetworks && service.isAlone !== true)
+    void context.err.write(
+      'warning: the service has no network left, so nothing reaches it, not even through a published port; ' +
+        'to give it one, use --network-add\n',
+    );
   const changed: Service = {
-    ...withFlags(spec, withKeys(options, { spec, known, context }), {
-      isUpdate: true,
-      context,
-    }),
+    // A service by itself returns to the network that it gets without `--network`.
+    ...(losesNetworks && service.isAlone === true ? unconnected : flagged),
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };

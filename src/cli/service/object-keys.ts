@@ -44,16 +44,5 @@ export function withKeys(
       ),
     );
   }
-  const gone = textList(next['networkRm']);
-  const isCutOff =
-    gone.length > 0 &&
-    textList(next['networkAdd']).length === 0 &&
-    spec.networks !== undefined &&
-    Object.keys(spec.networks).every((key) => gone.includes(key));
-  if (isCutOff)
-    void context.err.write(
-      'warning: the service has no network left, so nothing reaches it, not even through a published port; ' +
-        'to give it one: --network-add\n',
-    );
   return next;
 }

@@ -145,6 +145,9 @@ function judgeService(
   if (update !== null && first !== undefined && isFailureOf(scope, service, update))
     return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
   const blocked = isUpdating ? blockedUpdate(view, service, tasks) : null;
+  // A restart is about the containers that serve, and not about their successors.
+  if (goal === 'restarted' && blocked?.error.code === 'CLUSTER_DEPENDENCY_FAILED')
+    return judgeReplica(view, service, tasks, goal);
   if (blocked !== null) failures.push(blocked);
   for (const task of isToRun(goal) ? withoutStopped(tasks) : tasks) {
     // The result of the new container decides the update.

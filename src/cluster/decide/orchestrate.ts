@@ -14,6 +14,7 @@ import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
+import { failedJobOf } from './verdict.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
 import { isServedFormer, restartOf } from './updates/restarts.ts';
 import { withSlotsHeld } from './updates/waiting-update.ts';
@@ -123,6 +124,8 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
       ],
       wakeAtMs: step.wakeAtMs,
     };
+  const marks = holdForFailedJob(context);
+  if (marks.length > 0) return { changes: marks, wakeAtMs: null };
   const changes: Change[] = [];
   const dependentsToPause = new Set<TaskObject>();
   for (const slot of slots)
@@ -164,8 +167,7 @@ function holdDependents(
   next: Partial<ServiceObject>,
 ): Change[] {
   const isFailing = service.update?.state === 'updating' && hasFailure(next);
-  const isAtomic = get(view, 'project', service.projectName)?.release?.state === 'open';
-  if (!isFailing || isAtomic || next.update?.state === 'updating') return [];
+  if (!isFailing || isInRelease(view, service) || next.update?.state === 'updating') return [];
   return (project.graph.neededBy.get(service.name) ?? []).flatMap(({ from, isRequired }) => {
     const dependent = project.services.get(from);
     if (dependent?.desired !== 'running' || !isRequired) return [];
@@ -175,6 +177,18 @@ function holdDependents(
       ? patch<'service'>(dependent, { failedDependency: service.name })
       : [];
   });
+}
+
+/** Marks a service whose update waits for a job that has failed. That must outlast the removal of the job. */
+function holdForFailedJob({ view, project, service }: ServiceContext): Change[] {
+  const isWaiting = presentUpdate(service)?.state === 'updating' && service.failedDependency == null;
+  const failedDependency =
+    isWaiting && !isInRelease(view, service) ? failedJobOf(project, service) : undefined;
+  return failedDependency === undefined ? [] : [patch<'service'>(service, { failedDependency })];
+}
+
+function isInRelease(view: ServiceContext['view'], { projectName }: ServiceObject): boolean {
+  return get(view, 'project', projectName)?.release?.state === 'open';
 }
 
 /**

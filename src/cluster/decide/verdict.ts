@@ -50,20 +50,44 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const hasFailed = ({ to }: Edge): boolean => {
-    const dependency = to === service.failedDependency ? project.services.get(to) : undefined;
-    // `service update` changes what runs, which may be the former version. Only a deployment brings the new one.
-    return dependency !== undefined && (hasFailure(dependency) || dependency.putMs !== undefined);
-  };
+  const failed = service.failedDependency ?? '';
+  const dependency = project.services.get(failed);
+  const isWaiting =
+    service.spec.depends_on?.[failed] !== undefined &&
+    among?.includes(failed) !== false &&
+    presentUpdate(service)?.state === 'updating';
+  const hasFailed = ({ to }: Edge): boolean => to === failed && hasFailure(dependency ?? {});
   return combined([
     ...missingOwners(project, service),
-    ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge) : verdictOfEdge(project, edge))),
+    // The graph has no edge to a service that was removed.
+    ...(isWaiting && isPutAside(project, dependency) ? [failedUpdate(failed)] : []),
+    ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge.to) : verdictOfEdge(project, edge))),
   ]);
 }
 
+/** Whether a command has removed or stopped a dependency, or has changed it by itself. That mends no deployment. */
+function isPutAside(project: ProjectGraph, dependency: ServiceObject | undefined): boolean {
+  return (
+    dependency?.desired !== 'running' ||
+    dependency.replicas === 0 ||
+    (project.tasks.get(dependency.name) ?? []).every(isLeaving) ||
+    dependency.putMs !== undefined ||
+    dependency.isRolledBackByHand === true
+  );
+}
+
+/** The one-off service whose failure holds back the new containers of a service; undefined if there is none. */
+export function failedJobOf(project: ProjectGraph, service: ServiceObject): string | undefined {
+  return needsOf(project, service).find(
+    (edge) =>
+      edge.condition === 'service_completed_successfully' &&
+      verdictOfEdge(project, edge).kind === 'failed',
+  )?.to;
+}
+
 /**
- * The same for a container that only starts again. It waits for the dependencies that start, too. A failed migration
- * or update doesn't hold it back. A former version ignores all failures, because it may not even have these
+ * Like `verdictOf`, for a container that only starts again. It waits for the dependencies that start, too. A failed
+ * migration or update doesn't hold it back. A former version ignores all failures, because it may not even have these
  * dependencies.
  */
 export function verdictOfRestart(
@@ -95,7 +119,7 @@ function combined(verdicts: readonly Verdict[]): Verdict {
   );
 }
 
-function failedUpdate({ to }: Edge): Failed {
+function failedUpdate(to: string): Failed {
   return {
     kind: 'failed',
     reason: `the update of service ${to} has failed`,

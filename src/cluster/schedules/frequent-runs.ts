@@ -2,12 +2,10 @@ import type { ServiceObject } from '../../model/objects.ts';
 import { type Frequency, frequencyFor } from '../../model/schedules/frequency.ts';
 import { backupRecords, frequentRecords, type Run } from '../../model/schedules/schedules.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
+import { skewMsMax } from '../../model/backups/protection.ts';
 import { isOneOff, isWorking } from '../decide/run-once.ts';
 import { recordOf } from '../state/records.ts';
 import { get, revisionsOfProject, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
-
-/** By how much the clocks of two leaders may differ. */
-const skewMsMax = 60_000;
 
 /** How often a schedule makes backups now; null if it only has its `cron`. */
 export function frequencyOf(view: View, name: string): Frequency | null {

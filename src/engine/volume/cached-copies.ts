@@ -15,7 +15,12 @@ export type CachedCopy = {
   readonly hasOriginal: () => boolean | Promise<boolean>;
 };
 
-type Entry = CachedCopy & { readonly sinceMs: number; readonly device: number };
+/** `isBroken`: its removal has failed halfway. */
+type Entry = CachedCopy & {
+  readonly sinceMs: number;
+  readonly device: number;
+  readonly isBroken?: true;
+};
 type Disks = {
   readonly diskSpace: (path: string) => Promise<Disk>;
   readonly deviceOf: (path: string) => Promise<number>;
@@ -58,6 +63,15 @@ export class CachedCopies {
     await this.#removals.get(dir);
     // A removal that has failed puts the entry back.
     this.#entries.delete(dir);
+  }
+
+  /** Keeps a copy from giving way during `use`. Returns false, without calling that, if it has given way already. */
+  async whileUsed(dir: string, use: () => Promise<void>): Promise<boolean> {
+    const entry = this.#entries.get(dir);
+    if (entry === undefined || entry.isBroken === true) return false;
+    this.#entries.delete(dir);
+    await use().finally(() => this.keep(dir, entry));
+    return true;
   }
 
   /** The least that the disk of a path gains when the copies give way. */
@@ -119,6 +133,7 @@ export class CachedCopies {
       const isOld = this.#clock.monotonicMs() - entry.sinceMs > keptMsMax;
       if (
         isOld ||
+        entry.isBroken === true ||
         !(await Promise.resolve()
           .then(entry.hasOriginal)
           .catch(() => false))
@@ -134,7 +149,7 @@ export class CachedCopies {
     this.#entries.delete(dir);
     const removal = removeTree(dir)
       .catch(() => {
-        this.#entries.set(dir, { ...entry, usedBytes: 0, freedBytes: 0, hasOriginal: () => false });
+        this.#entries.set(dir, { ...entry, usedBytes: 0, freedBytes: 0, isBroken: true });
         this.#lookLater();
       })
       .finally(() => this.#removals.delete(dir));

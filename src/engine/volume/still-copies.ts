@@ -84,11 +84,16 @@ export async function keepStillCopy(
   await cachedCopies.keep(dir, { usedBytes, freedBytes, hasOriginal });
 }
 
-/** Leaves a copy for the next round of a standby, unless the applications need its space before that. */
+/** Leaves a copy for the next step of a standby, unless the applications need its space before that. */
 export async function restStillCopy(engine: Engine, id: string): Promise<void> {
   const dir = placeOf(engine, id);
   const usedBytes = await sizeOf(dir);
   await cachedCopies.keep(dir, { usedBytes, freedBytes: 0, isBusy: true, hasOriginal: () => true });
+}
+
+/** Runs `use` with a resting copy; false if the copy has given way. */
+export function withStillCopy(engine: Engine, id: string, use: () => Promise<void>): Promise<boolean> {
+  return cachedCopies.whileUsed(placeOf(engine, id), use);
 }
 
 export function stillCopyOf(engine: Engine, id: string, source: string): StillCopy {

@@ -181,7 +181,12 @@ test('revisions share their files, a rollback restores its own, and `down` remov
   shop.rollBack();
   expect(shop.revision()).toMatchObject({ number: 14, source: { given: { N: '12' } }, lacks: [] });
   shop.world.decide((view) =>
-    decideDown(view, { projectName: 'shop', services: [], removeOrphans: true } as never),
+    decideDown(view, {
+      projectName: 'shop',
+      services: [],
+      fileServices: null,
+      removeOrphans: true,
+    } as never),
   );
   shop.world.settle();
   expect(shop.records()).toEqual([]);
@@ -256,7 +261,12 @@ test('typed text outlives `down`', async () => {
   await shop.edit((text) => text.replace('one', 'two'));
   await shop.again();
   shop.world.decide((view) =>
-    decideDown(view, { projectName: 'shop', services: [], removeOrphans: true } as never),
+    decideDown(view, {
+      projectName: 'shop',
+      services: [],
+      fileServices: null,
+      removeOrphans: true,
+    } as never),
   );
   shop.world.settle();
   expect(recordOf(shop.world.view, typedFileRecords, 'shop').value).toMatchObject([

@@ -237,6 +237,39 @@ test('a scale keeps the containers although their tag was built again, and `--fo
   expect(await version()).toContain('VERSION=2');
 });
 
+test('the version that serves outlasts `rm`, `restart` and `stop` after a failed migration', async () => {
+  const file = (version: string, migration: string) => `services:
+  migrate: {image: busybox, command: '${migration}'}
+  web: {${server(version)}, ports: ['18478:80'], depends_on: {migrate: {condition: service_completed_successfully}}}`;
+  const app = checkout('cleaned', { 'compose.yaml': file('one', 'true') });
+  const serves = (text: string) =>
+    expect.poll(() => page('127.0.0.1:18478'), { timeout: 20_000 }).toBe(text);
+  await app.ok('compose up -d');
+  app.write(file('two', 'false'));
+  expect((await app.run('compose up -d')).code).toBe(1);
+  const id = await idOf('cleaned-web-1');
+  await app.ok('compose stop');
+  await app.run('compose start');
+  await serves('one\n');
+  await app.ok('compose rm -f');
+  await app.ok('compose restart web');
+  await serves('one\n');
+  expect(await idOf('cleaned-web-1')).toBe(id);
+  app.write(file('two', 'true'));
+  await app.ok('compose up -d');
+  await serves('two\n');
+}, 90_000);
+
+test('a service that loses the network which it was given still has its port', async () => {
+  const app = checkout('unnetted', { 'notes.txt': '' });
+  await app.ok('network create -d overlay unnetted');
+  await app.ok('service create --name unnetted --stop-signal KILL -p 18479:80 busybox httpd -f');
+  await app.ok('service update --network-add unnetted unnetted');
+  await app.ok('service update --network-rm unnetted unnetted');
+  await expect.poll(() => page('127.0.0.1:18479'), { timeout: 20_000 }).toContain('404');
+  await app.ok('network rm unnetted');
+}, 90_000);
+
 test('a killed container of a stack returns with its version after a failed migration', async () => {
   const file = (command: string) => `services:
   migrate: {image: busybox, command: '${command}', deploy: {restart_policy: {condition: none}}}

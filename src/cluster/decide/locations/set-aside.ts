@@ -173,7 +173,7 @@ export function withAnonymousSetAside(
       if (removeVolumes) keep(own, 'renewed');
       return change;
     }
-    keep(own, removeVolumes ? 'deleted' : 'abandoned');
+    keep(own, removeVolumes || isBeingRemoved(view, projectName) ? 'deleted' : 'abandoned');
     return patch<'service'>(change.object, { removeVolumes: false });
   });
   for (const change of changes) {

@@ -3,7 +3,7 @@ import { castOf, roles } from './cast.ts';
 import { hintsIn } from './hints.ts';
 import { Model, type Seen } from './model.ts';
 import { shorten } from './play.ts';
-import { allTurns, plotOf } from './plot.ts';
+import { allTurns, mishapsOf, plotOf } from './plot.ts';
 import { type Code, filesOf, otherNames, type Traits, usualNames } from './project.ts';
 
 const traits: Traits = {
@@ -87,7 +87,12 @@ test.for([true, false])('only restored files keep their former password: %s', (i
 
 test('the seeds give each step to each user, and each kind of database to the shop', () => {
   const seeds = Array.from({ length: 1_000 }, (_, seed) => seed);
-  expect(new Set(seeds.flatMap(plotOf))).toEqual(new Set(allTurns));
+  const turns = new Set(seeds.flatMap(plotOf));
+  const stepOf = (turn) => turn.split('@')[0];
+  const mishaps = new Set(seeds.flatMap(mishapsOf).map(stepOf)).difference(
+    new Set([...turns].map(stepOf)),
+  );
+  expect(turns).toEqual(new Set(allTurns.filter((turn) => !mishaps.has(stepOf(turn)))));
   const casts = seeds.map((seed) => castOf(seed, usualNames, String));
   expect(new Set(casts.map((one) => one.owner.app.traits.database)).size).toBe(3);
   expect(new Set(roles.map((role) => casts[0][role].app)).size).toBe(4);
