@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { inspectImage } from '../../src/api/images.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { withPinnedBases } from '../../src/deploy/commit/newer-images.ts';
 import { basesAfterFailure } from '../../src/model/base-images.ts';
@@ -10,7 +11,9 @@ const hourMs = 3_600_000;
 async function build(tag, job, digest) {
   let [isAsked, bases] = [false, undefined];
   const client = {
-    call: async () => {
+    call: async (operation) => {
+      if (operation === inspectImage)
+        throw new AppError({ code: 'DAEMON_IMAGE_NOT_FOUND', message: 'none' });
       isAsked = true;
       if (digest === null) throw new AppError({ code: 'ENGINE_REGISTRY_DOWN', message: 'down' });
       return { base: `${tag}@${digest}` };
