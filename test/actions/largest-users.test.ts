@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { largestUsers } from '../../src/actions/problems/largest-users.ts';
 import { silentLog } from '../../src/base/log.ts';
+import { World } from '../cluster/world.ts';
 import { ManualClock } from '../fakes/manual-clock.ts';
 
 const roomy = {
@@ -23,7 +24,9 @@ function node({ found = users, memory = { heldBytes: 0, limitBytes: 7e8 } } = {}
     usage: (id) => ({ memoryBytes: id === 'web' ? 4e8 : 2e8 }),
   };
   const engine = { containers, measured: 0, diskUsers: async () => ((engine.measured += 1), found) };
-  const report = (usage) => largestUsers({ engine, clock, log: silentLog }, { ...roomy, ...usage });
+  const queries = { view: () => new World().view };
+  const report = (usage) =>
+    largestUsers({ engine, clock, queries, log: silentLog }, { ...roomy, ...usage });
   return { clock, engine, report };
 }
 

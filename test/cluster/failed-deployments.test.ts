@@ -137,6 +137,16 @@ describe.for([
     isRepaired(world);
   });
 
+  test('a migration that has completed at its second start may be removed during the update', () => {
+    const world = failed();
+    world.behaviours.bad = { exits: 0 };
+    world.decide((view) => decideStart(view, scope(['migrate'])).changes);
+    for (let ticks = 0; ticks < 100 && !world.task('shop-migrate-1').isDone; ticks += 1) world.tick();
+    world.tick();
+    command(world, (view) => decideDown(view, { ...scope(['migrate']), ...down }));
+    expect(serving(world)).toBe(`proxy ${image}`);
+  });
+
   test('`stop` and `start` of all services bring back the version that served', () => {
     const world = failed();
     command(world, (view) => decideStop(view, scope()));

@@ -14,7 +14,7 @@ import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
-import { failedJobOf } from './verdict.ts';
+import { failedJobOf, isJobMended } from './verdict.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
 import { isServedFormer, restartOf } from './updates/restarts.ts';
 import { withSlotsHeld } from './updates/waiting-update.ts';
@@ -179,8 +179,9 @@ function holdDependents(
   });
 }
 
-/** Marks a service whose update waits for a job that has failed. That must outlast the removal of the job. */
+/** Marks a service whose update waits for a job that has failed, until that job completes or a deployment comes. */
 function holdForFailedJob({ view, project, service }: ServiceContext): Change[] {
+  if (isJobMended(project, service)) return [patch<'service'>(service, { failedDependency: null })];
   const isWaiting = presentUpdate(service)?.state === 'updating' && service.failedDependency == null;
   const failedDependency =
     isWaiting && !isInRelease(view, service) ? failedJobOf(project, service) : undefined;

@@ -60,19 +60,34 @@ export function verdictOf(
   return combined([
     ...missingOwners(project, service),
     // The graph has no edge to a service that was removed.
-    ...(isWaiting && isPutAside(project, dependency) ? [failedUpdate(failed)] : []),
+    ...(isWaiting && isEvaded(project, service, failed) ? [failedUpdate(failed)] : []),
     ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge.to) : verdictOfEdge(project, edge))),
   ]);
 }
 
-/** Whether a command has removed or stopped a dependency, or has changed it by itself. That mends no deployment. */
-function isPutAside(project: ProjectGraph, dependency: ServiceObject | undefined): boolean {
+/** Whether a command has only got a failed dependency out of the way, so that the service must go on waiting. */
+function isEvaded(project: ProjectGraph, { spec }: ServiceObject, name: string): boolean {
+  const dependency = project.services.get(name);
+  const isOneOff = spec.depends_on?.[name]?.condition === 'service_completed_successfully';
   return (
     dependency?.desired !== 'running' ||
     dependency.replicas === 0 ||
-    (project.tasks.get(dependency.name) ?? []).every(isLeaving) ||
-    dependency.putMs !== undefined ||
-    dependency.isRolledBackByHand === true
+    (project.tasks.get(name) ?? []).every(isLeaving) ||
+    dependency.isRolledBackByHand === true ||
+    // `service update` changes the former version, to which a failed update has returned.
+    (dependency.putMs !== undefined && !isOneOff)
+  );
+}
+
+/** Whether the one-off service that had failed for this service has completed since. */
+export function isJobMended(project: ProjectGraph, service: ServiceObject): boolean {
+  const name = service.failedDependency ?? '';
+  const job = project.services.get(name);
+  return (
+    job !== undefined &&
+    !hasFailure(job) &&
+    !isEvaded(project, service, name) &&
+    isFinished(project, name)
   );
 }
 
@@ -122,7 +137,7 @@ function combined(verdicts: readonly Verdict[]): Verdict {
 function failedUpdate(to: string): Failed {
   return {
     kind: 'failed',
-    reason: `the update of service ${to} has failed`,
+    reason: `the last deployment of service ${to} has failed`,
     hint: `correct service ${to}, and deploy again`,
   };
 }
