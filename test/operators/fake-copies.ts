@@ -107,3 +107,15 @@ export { freeBytes as usableBytes } from './fake-disk.ts';
 export { lastReserveOf } from '../../src/engine/volume/room.ts';
 
 export const withinRoom = (_, signal, copy) => copy(signal);
+
+/** The simulated disks never fill up, so a resting copy stays. */
+export async function restStillCopy(): Promise<void> {}
+
+export async function withStillCopy(
+  _engine: unknown,
+  _id: string,
+  use: () => Promise<void>,
+): Promise<boolean> {
+  await use();
+  return true;
+}
