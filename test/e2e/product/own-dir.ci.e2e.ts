@@ -106,7 +106,8 @@ test('`down -v` names the directory that stays, which is listed and can be delet
   );
   expect(await ok('volume ls --kept')).toContain(ownDir('gone'));
   expect(await ok('volume ls --kept -q')).toBe('');
-  expect(await ok('system df')).toMatch(/Application Files .* 4B/);
+  // One directory is not in use. But `system prune` leaves it alone, so it is not reclaimable.
+  expect(await ok('system df')).toMatch(/Application Files +4 +3 +8B +0B/);
   await ok(removal);
   expect(existsSync(ownDir('gone'))).toBe(false);
   expect(await ok('volume ls --kept')).not.toContain(ownDir('gone'));
