@@ -84,6 +84,25 @@ export function opposites(
   return [words(compose(drawing), away, name), words(compose(drawing), back, name)];
 }
 
+/** What users try when a service has failed: to get rid of it, to try it again, or to go on without it. */
+export function reaction(drawing: Drawing, broken: string): Step {
+  const { random, kind, workspace } = drawing;
+  const other = pick(random, servicesOf(drawing));
+  const full = (name: string): string => `${projectOf(workspace)}_${name}`;
+  if (kind === 'swarm')
+    return pick(random, [
+      `service rm ${full(broken)}`,
+      `service update -d --force ${full(broken)}`,
+      `service update -d --label-add tier=c ${full(broken)}`,
+      `service scale -d ${full(other)}=2`,
+    ]);
+  return pick(random, [
+    `rm -f @${full(broken)}`,
+    ...['rm -fs', 'stop', 'down', 'up -d --force-recreate'].map((verb) => `compose ${verb} ${broken}`),
+    ...['stop', 'start', 'restart'].map((verb) => words('compose', verb, pick(random, ['', other]))),
+  ]);
+}
+
 function anyCommand(drawing: Drawing, version: number): Step {
   const { random, kind } = drawing;
   if (chance(random, 18)) return containerCommand(drawing);

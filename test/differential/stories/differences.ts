@@ -13,8 +13,8 @@ const pairs = (values: object): string =>
 const aspects: Readonly<Record<string, (one: Container, before: Scene) => string>> = {
   state: (one) => one.state,
   variables: (one) => pairs(one.variables),
-  files: (one) => pairs(one.files),
-  data: (one) => pairs(one.data),
+  files: ({ files: { '/tmp/copied': _, ...files } }) => pairs(files),
+  data: ({ data: { '/scratch': _, ...data } }) => pairs(data),
   settings: (one) => (one.state === 'serving' ? pairs(one.settings) : ''),
   networks: (one) => (one.state === 'serving' ? networksOf(one) : ''),
   identity: (one, before) => {
@@ -25,6 +25,8 @@ const aspects: Readonly<Record<string, (one: Container, before: Scene) => string
       ? 'kept'
       : 'started again';
   },
+  // These files end with their container, so they come after the identity.
+  scratch: ({ files, data }) => [files['/tmp/copied'], data['/scratch']].filter(Boolean).join(' '),
 };
 
 export function differencesOf({ step, docker, ours }: Turn): Difference[] {
@@ -59,6 +61,7 @@ export function beganAlike(turn: Turn): boolean {
 
 /** Other versions in one service don't keep the states, and the other services, from being compared. */
 export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
+  if (aspect === 'scratch' && !hadSame(turn, service, aspects['scratch'])) return false;
   // A command for one service of Swarm doesn't depend on the others.
   const alone = /^service (?:update|rollback|scale) .*?(\w+)(?:=\d)?$/.exec(turn.step)?.[1];
   if (alone !== undefined && (aspect === 'exit' || service === alone))
@@ -75,7 +78,6 @@ function versionOf(one: Container): string {
     one.state,
     pairs(one.variables),
     one.files['/src/version'],
-    one.files['/tmp/copied'],
     pairs(one.settings),
     networksOf(one),
   ].join();

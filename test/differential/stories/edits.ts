@@ -85,6 +85,7 @@ function keysOf({ kind, workspace }: Drawing, name: string): Key[] {
     ['working_dir', 2, ['/var']],
     ['extra_hosts', 2, ['["extra:127.0.0.2"]']],
     ['cap_add', 2, ['[NET_ADMIN]']],
+    ['init', 2, ['true']],
     ['ulimits', 2, ['{nofile: 512}']],
     ['deploy.replicas', 12, ['2', '2', '1', '0']],
     ['deploy.resources.limits.memory', 3, ['64M', '96M']],
@@ -103,6 +104,7 @@ function keysOf({ kind, workspace }: Drawing, name: string): Key[] {
     return [
       ...common,
       ['ports', 8, ports.map((port) => `[{target: 80, published: ${port}, mode: host}]`)],
+      ['ports', 4, ports.map((port) => `["${port}:80", "${port}:80/udp"]`)],
       oneOffs.includes(name)
         ? ['deploy.mode', 50, ['replicated-job', 'global-job']]
         : ['deploy.mode', 8, ['global']],
@@ -281,8 +283,8 @@ function isBuilt(drawing: Drawing, name: string): boolean {
   return drawing.kind === 'compose' && valueAt(drawing, name, 'build') !== undefined;
 }
 
-/** A version that fails, often in a release that changes the other services too. */
-export function* breakage(drawing: Drawing, version: number): Generator<Step> {
+/** A version that fails, often in a release that changes the other services too. Returns its service. */
+export function* breakage(drawing: Drawing, version: number): Generator<Step, string> {
   const { random } = drawing;
   const names = servicesOf(drawing);
   // What others depend on comes first, and its failure has more consequences.
@@ -296,6 +298,7 @@ export function* breakage(drawing: Drawing, version: number): Generator<Step> {
   if (chance(random, 55)) yield `set ${name}.environment.VERSION ${how}`;
   else if (isBuilt(drawing, name)) yield `write src/version ${pick(random, [how, 'unbuildable'])}`;
   else yield image === 'latest' ? `tag ${how}` : `set ${name}.image ${pick(random, [how, 'missing'])}`;
+  return name;
 }
 
 /** Mends all that `breakage` has done. */

@@ -1,6 +1,7 @@
 import { pick, type Step } from '../steps.ts';
-import { command, deployment, opposites, themed } from './commands.ts';
+import { command, deployment, opposites, reaction, themed } from './commands.ts';
 import { breakage, chance, containerOf, type Drawing, edit, repair, someService } from './edits.ts';
+import { repository } from './registry.ts';
 import { cleanUp, serviceChange, serviceRollback } from './swarm-commands.ts';
 import type { EpisodeName } from './themes.ts';
 import { checkoutOf } from './workspace.ts';
@@ -12,6 +13,7 @@ type Episode = (now: () => Drawing, version: number) => Generator<Step>;
 
 const episodes: Readonly<Record<EpisodeName, Episode>> = {
   release,
+  newImage,
   failure,
   undo,
   pause,
@@ -39,12 +41,19 @@ function* release(now: () => Drawing, version: number): Generator<Step> {
   else yield deployment(now());
 }
 
+/** A tag gets another image on this machine, and the next command is about something else. */
+function* newImage(now: () => Drawing, version: number): Generator<Step> {
+  yield* [`tag ${version}`, `pull ${repository}:latest`];
+  yield command(now(), version);
+}
+
 /** A version fails, life goes on, and the version is mended. */
-function* failure(now: () => Drawing, version: number): Generator<Step> {
+export function* failure(now: () => Drawing, version: number): Generator<Step> {
   const { random } = now();
-  yield* breakage(now(), version);
+  const broken = yield* breakage(now(), version);
   yield chance(random, 80) ? deployment(now()) : command(now(), version);
-  if (chance(random, 50)) yield command(now(), version);
+  if (chance(random, 35)) yield reaction(now(), broken);
+  if (chance(random, 40)) yield command(now(), version);
   if (chance(random, 50)) yield 'reboot';
   yield* repair(now(), version);
   yield deployment(now());

@@ -53,7 +53,7 @@ export const intended: readonly Intended[] = [
         ? containersOf(turn.ours.after, service).every(({ id }) =>
             turn.ours.before.containers.every((one) => one.id !== id),
           )
-        : /^(?:identity|data)$/.test(aspect) && /new|empty/.test(ours)) &&
+        : aspect === 'identity' && ours.includes('new')) &&
       hasEdited(turn, /^write (?:token|settings|file|bind)/) &&
       containersOf(turn.ours.after, service).some(
         (one) => /token|settings|file|bind/.test(Object.keys(one.files).join()) || one.pid === 0,
@@ -176,9 +176,8 @@ export const intended: readonly Intended[] = [
   {
     quote: 'also if the command names only the dependency',
     explains: ({ aspect, ours, service }, turn) =>
-      (aspect === 'identity'
-        ? ours.includes('started again')
-        : aspect === 'data' && ours.includes('/scratch=empty')) &&
+      aspect === 'identity' &&
+      ours.includes('started again') &&
       isDeployment(turn) &&
       (verbOf(turn.step) === 'compose run' || !turn.step.includes(service.replace(/^[^_]+_/, ' '))) &&
       turn.earlier.some((one) => one.includes('restart: true')),

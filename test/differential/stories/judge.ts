@@ -125,8 +125,11 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
 function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace }: Turn): boolean {
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
-  // Docker's dry run foresees no failure. The next step shows whether ours was right.
-  if (step.includes('--dry-run')) return aspect === 'exit' && docker.code === 0;
+  // Docker's dry run foresees no failure, and may wait for ever. The next step shows whether ours was right.
+  if (step.includes('--dry-run')) return aspect === 'exit' && [0, timedOut].includes(docker.code);
+  // A rebuild under `watch` may also replace the dependencies of its service, and doesn't start them.
+  if (step.startsWith('write ') && docker.after.containers.some((one) => one.state === 'created'))
+    return true;
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && step.includes('watch') && ours.split(' ').includes(written);
 }

@@ -124,6 +124,8 @@ async function ingressPorts({ ok }: DockerClient, { containers }: Scene): Promis
   return (await ok('GET', '/services'))
     .filter(({ Spec }) => containers.some((one) => one.service === Spec.Name && one.state === 'serving'))
     .flatMap(({ Spec, Endpoint }) =>
-      (Endpoint.Ports ?? []).map((one) => [String(one.PublishedPort), Spec.Name]),
+      (Endpoint.Ports ?? [])
+        .filter((one) => one.Protocol === 'tcp')
+        .map((one) => [String(one.PublishedPort), Spec.Name]),
     );
 }

@@ -54,9 +54,12 @@ const dataDirs = ['/data', '/anonymous', '/scratch'];
 /** Reads through /proc what the containers see, which costs far less than `exec`. */
 export async function sceneOf({ ok, send }: DockerClient): Promise<Scene> {
   const containers: Container[] = [];
-  for (const { Id } of await ok('GET', '/containers/json?all=1')) {
+  const listed = await ok('GET', '/containers/json?all=1');
+  const hasTasks = listed.some((one) => 'com.docker.swarm.service.name' in (one.Labels ?? {}));
+  const services = hasTasks ? await ok('GET', '/services') : [];
+  for (const { Id } of listed) {
     const { status, json } = await send('GET', `/containers/${Id}/json`);
-    if (status === 200) containers.push(containerOf(json));
+    if (status === 200) containers.push(containerOf(json, services));
   }
   const volumes: string[] = ((await ok('GET', '/volumes')).Volumes ?? []).map((one) => one.Name);
   return {
@@ -65,7 +68,7 @@ export async function sceneOf({ ok, send }: DockerClient): Promise<Scene> {
   };
 }
 
-function containerOf(inspected: any): Container {
+function containerOf(inspected: any, services: any[]): Container {
   const { Id, Name, Config, State, HostConfig, NetworkSettings } = inspected;
   const label = (name: string): string | undefined => Config.Labels?.[`com.docker.${name}`];
   const isOneOff = label('compose.oneoff') === 'True';
@@ -74,6 +77,7 @@ function containerOf(inspected: any): Container {
   const read = (path: string): string => readOfProcess(pid, `root${path}`).trim();
   const variables: string[] = readOfProcess(pid, 'environ').match(/[^\0]+/g) ?? Config.Env;
   const dirs = pid === 0 ? [] : dataDirs.filter((dir) => existsSync(`/proc/${pid}/root${dir}`));
+  const service = services.find((one) => one.Spec.Name === label('swarm.service.name'));
   return {
     id: Id.slice(0, 12),
     name: Name.slice(1),
@@ -93,14 +97,14 @@ function containerOf(inspected: any): Container {
       (pid === 0 ? [] : shownFiles).map((path) => [path, read(path)]).filter(([, one]) => one !== ''),
     ),
     data: Object.fromEntries(dirs.map((dir) => [dir, read(`${dir}/mark`) || 'empty'])),
-    settings: pid === 0 ? {} : settingsOf(pid, inspected),
+    settings: pid === 0 ? {} : settingsOf(pid, inspected, service),
     networks: Object.keys(NetworkSettings.Networks ?? {})
       .filter((one) => one !== 'ingress')
       .sort(),
     ports: [
       ...new Set(
-        Object.values<any>(NetworkSettings.Ports ?? {}).flatMap(
-          (all) => all?.map((one) => one.HostPort) ?? [],
+        Object.entries<any>(NetworkSettings.Ports ?? {}).flatMap(([target, all]) =>
+          target.endsWith('/tcp') ? (all?.map((one) => one.HostPort) ?? []) : [],
         ),
       ),
     ],
@@ -108,7 +112,7 @@ function containerOf(inspected: any): Container {
 }
 
 /** Leaves out each setting that has its default. */
-function settingsOf(pid: number, { Config, HostConfig }: any): Container['settings'] {
+function settingsOf(pid: number, { Config, HostConfig }: any, service: any): Container['settings'] {
   const find = (file: string, pattern: RegExp): string | undefined =>
     pattern.exec(readOfProcess(pid, file))?.[1];
   const all = {
@@ -126,18 +130,22 @@ function settingsOf(pid: number, { Config, HostConfig }: any): Container['settin
     memory: HostConfig.Memory,
     cpus: HostConfig.NanoCpus || HostConfig.CpuQuota * 10_000,
     pids: HostConfig.PidsLimit,
+    init: HostConfig.Init,
+    // The program doesn't answer on UDP, so the service is asked.
+    udp: service?.Spec.EndpointSpec?.Ports?.filter((one) => one.Protocol === 'udp').length,
   };
   return Object.fromEntries(
     Object.entries(all).flatMap(([key, one]) => (one ? [[key, String(one)]] : [])),
   );
 }
 
-function stateOf({ State, RestartCount }: any): Container['state'] {
+function stateOf({ State, RestartCount, HostConfig }: any): Container['state'] {
   const { Status, Health, ExitCode, Pid } = State;
   if (Status === 'created' || Status === 'paused') return Status;
   if (Status === 'exited') return ExitCode === 0 ? 'completed' : 'stopped';
   if (Status === 'restarting') return 'crashing';
-  if (!readOfProcess(Pid, 'cmdline').startsWith('httpd'))
+  const program = HostConfig.Init ? parseInt(readOfProcess(Pid, `task/${Pid}/children`)) : Pid;
+  if (!readOfProcess(program, 'cmdline').startsWith('httpd'))
     return RestartCount > 1 ? 'crashing' : 'starting';
   return Health?.Status === 'starting' || Health?.Status === 'unhealthy' ? Health.Status : 'serving';
 }

@@ -2,7 +2,7 @@ import { seededRandom } from '../../fakes/seeded-random.ts';
 import { pick, type Step } from '../steps.ts';
 import { deployment } from './commands.ts';
 import { chance, type Drawing, type Kind, newService, serviceNames } from './edits.ts';
-import { episode } from './episodes.ts';
+import { episode, failure } from './episodes.ts';
 import { themes } from './themes.ts';
 import { edited, emptyWorkspace, isEdit } from './workspace.ts';
 
@@ -39,8 +39,9 @@ function* stepsOf(now: () => Drawing): Generator<Step> {
   names.sort((one, other) => serviceNames.indexOf(one) - serviceNames.indexOf(other));
   for (const name of names) yield* newService(now, name);
   const profile = steps.some((one) => one.includes('.profiles')) ? '--profile tools ' : '';
-  yield kind === 'compose' ? `compose ${profile}up -d` : deployment(now());
-  for (let version = 2; steps.filter((one) => !isEdit(one)).length < commandsMax; version += 1)
+  if (chance(random, theme.episodes.includes('failure') ? 20 : 2)) yield* failure(now, 2);
+  else yield kind === 'compose' ? `compose ${profile}up -d` : deployment(now());
+  for (let version = 3; steps.filter((one) => !isEdit(one)).length < commandsMax; version += 1)
     yield* episode(now, version);
   yield 'reboot';
 }

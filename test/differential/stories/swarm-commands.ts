@@ -43,6 +43,8 @@ const sharedFlags = [
   '--limit-pids 90',
   '--reserve-memory 8M',
   '--hostname box',
+  '--init',
+  '--init=false',
   '--user 1000',
   '--workdir /var',
   '--oom-score-adj 100',
@@ -86,6 +88,7 @@ export function serviceChange(drawing: Drawing, version: number): Step {
   if (chance(random, 15))
     return words('service scale', detach, `${service}=${pick(random, [0, 1, 2, 3])}`);
   const [list, added, removed] = pick(random, lists);
+  const target = pick(random, ['80', '80', '80/udp']);
   const change = pick(random, [
     `--env-add VERSION=${version}`,
     `--env-add VERSION=${version}`,
@@ -98,10 +101,10 @@ export function serviceChange(drawing: Drawing, version: number): Step {
     pick(random, sharedFlags),
     `${list}-add ${added}`,
     pick(random, [`${list}-add ${added}`, `${list}-rm ${removed}`, '--env-rm VERSION']),
-    pick(random, [`--publish-add ${pick(random, ports)}:80`, '--publish-rm 80']),
+    pick(random, [`--publish-add ${pick(random, ports)}:${target}`, `--publish-rm ${target}`]),
     pick(random, [
       `--network-add ${stack}_back`,
-      `--network-rm ${stack}_back`,
+      `--network-rm ${stack}_${pick(random, ['back', 'default'])}`,
       `--secret-rm ${stack}_token`,
       `--config-rm ${stack}_settings`,
       `--secret-add source=${stack}_token,target=token`,

@@ -10,6 +10,7 @@ export type EditName =
 
 export type EpisodeName =
   | 'release'
+  | 'newImage'
   | 'failure'
   | 'undo'
   | 'pause'
@@ -52,9 +53,9 @@ const volumes: Theme = {
 };
 const images: Theme = {
   keys: /latest|build/,
-  episodes: ['release', 'release', 'command'],
+  episodes: ['release', 'release', 'command', 'newImage'],
   edits: ['content'],
-  commands: /pull|push|build|image|rmi|--force|rollback/,
+  commands: /pull|push|build|image|rmi|--force|rollback|scale/,
 };
 const files: Theme = {
   keys: /secrets|configs/,
@@ -114,7 +115,7 @@ export const themes: Readonly<Record<'compose' | 'swarm', readonly Theme[]>> = {
       commands: /^compose/,
     },
     {
-      keys: /user|hostname|extra_hosts|limits/,
+      keys: /user|hostname|extra_hosts|limits|^init/,
       episodes: ['undo', 'undo', 'command'],
       edits: ['variable', 'key'],
       commands: /^service (?:update|create|scale)/,
