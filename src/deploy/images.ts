@@ -49,15 +49,13 @@ export async function isToBuild(
 ): Promise<boolean> {
   if (policy === 'build') return true;
   const mayPull = (service.image ?? '') !== '' && policy !== 'never';
-  const isRenewed = mayPull && policy === 'always';
-  if (!isRenewed && (await imageOnServer(image, access)) !== null) return false;
-  if (
+  const isHere = (await imageOnServer(image, access)) !== null;
+  const isPulled =
     mayPull &&
-    (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access))
-  )
-    return false;
+    (policy === 'always' || !isHere) &&
+    (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access));
+  if (isHere || isPulled) return false;
   if (mayBuild) return true;
-  if (isRenewed && (await imageOnServer(image, access)) !== null) return false;
   throw new AppError({
     code: 'CLI_IMAGE_MISSING',
     message: `the image ${image} is not on this machine, and --no-build prevents building it`,

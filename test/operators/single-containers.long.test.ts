@@ -180,21 +180,25 @@ test('removing a placement preference that a service lacks replaces no container
   expect(ids()).toEqual(before);
 });
 
-test('`depends_on.restart` also applies if the replaced dependency had crashed', async () => {
-  const { write, release, run, running, machines, world } = await scene();
-  const { engine } = machines[0];
-  const idOf = (name: string) => running().find((one) => one.service === name).id;
-  const web = {
-    image: 'web:latest',
-    depends_on: { db: { condition: 'service_started', restart: true } },
-  };
-  release(1);
-  write({ db: { image: 'web:latest' }, web });
-  await run('compose up -d');
-  const { pid } = engine.containers.get(idOf('web'));
-  engine.exit(idOf('db'), 1);
-  await world.pass(1_000);
-  write({ db: { image: 'web:latest', environment: { A: 'b' } }, web });
-  await run('compose up -d');
-  expect(engine.containers.get(idOf('web')).pid).not.toBe(pid);
-});
+test.for(['crashed', 'stopped'])(
+  '`depends_on.restart` applies if a %s dependency is replaced',
+  async (state) => {
+    const { write, release, run, running, machines, world } = await scene();
+    const { engine } = machines[0];
+    const idOf = (name: string) => running().find((one) => one.service === name).id;
+    const web = {
+      image: 'web:latest',
+      depends_on: { db: { condition: 'service_started', restart: true } },
+    };
+    release(1);
+    write({ db: { image: 'web:latest' }, web });
+    await run('compose up -d');
+    const { pid } = engine.containers.get(idOf('web'));
+    if (state === 'crashed') engine.exit(idOf('db'), 1);
+    else await run('compose stop db');
+    await world.pass(1_000);
+    write({ db: { image: 'web:latest', environment: { A: 'b' } }, web });
+    await run('compose up -d');
+    expect(engine.containers.get(idOf('web')).pid).not.toBe(pid);
+  },
+);

@@ -1,7 +1,7 @@
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { givenUpMsOf, moveOf } from '../../model/task-move.ts';
-import { hasEnded, isAlive } from '../state/node-use.ts';
+import { isAlive } from '../state/node-use.ts';
 import { perNodes } from '../state/per-nodes.ts';
 import { isUnproven } from './updates/canary.ts';
 import { patch, put } from './draft.ts';
@@ -62,8 +62,8 @@ export function fillSlot(
       !isRelieved(context, slot, task, { successor: advanced, isItsTurn: update.isItsTurn })
     )
       continue;
-    const hasCrashed = hasEnded(task) && !task.isDone && !isCurrent(task, service);
-    const busy = !isUnmade(task) && (isAlive(task) || hasCrashed) ? dependentsToRestart(context) : [];
+    const isRenewed = service.desired === 'running' && !task.isDone && !isCurrent(task, service);
+    const busy = !isUnmade(task) && (isAlive(task) || isRenewed) ? dependentsToRestart(context) : [];
     for (const dependent of busy)
       if (dependent.desired === 'running') update.dependentsToPause.add(dependent);
     if (busy.every((dependent) => dependent.desired !== 'running' && isQuiet(context.view, dependent)))

@@ -1,4 +1,5 @@
 import type { Difference } from './differences.ts';
+import type { Outcome } from './reference.ts';
 import type { Container, Scene } from './scene.ts';
 import { containersOf, isDeployment, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
@@ -14,6 +15,21 @@ const hasEdited = ({ earlier }: Turn, pattern: RegExp): boolean =>
     .slice(earlier.findIndex((one) => /^(?:compose|stack) /.test(one)))
     .some((one) => pattern.test(one));
 
+/** Whether the step has left the containers of this service as they were. Without a service: the volumes. */
+function isUntouched({ before, after }: Outcome, service: string): boolean {
+  const of = (scene: Scene): string =>
+    service === ''
+      ? scene.volumes.join()
+      : containersOf(scene, service)
+          .map((one) => [one.id, one.startedAt, one.state])
+          .join();
+  return of(before) === of(after);
+}
+
+function definitionOf({ workspace }: Turn, service: string): any {
+  return checkoutOf(workspace).model.services[service.replace(/^[^_]+_|\/run$/g, '')] ?? {};
+}
+
 export const intended: readonly Intended[] = [
   {
     quote: 'A failed update is rolled back',
@@ -28,15 +44,8 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'fail before they stop or replace anything',
-    explains: ({ service }, { docker, ours }) => {
-      const of = (scene: Scene): string =>
-        service === ''
-          ? scene.volumes.join()
-          : containersOf(scene, service)
-              .map((one) => [one.id, one.startedAt, one.state])
-              .join();
-      return docker.code !== 0 && ours.code !== 0 && of(ours.before) === of(ours.after);
-    },
+    explains: ({ service }, { docker, ours }) =>
+      docker.code !== 0 && ours.code !== 0 && isUntouched(ours, service),
   },
   {
     quote: 'The change takes effect with the next `up`.',
@@ -117,6 +126,27 @@ export const intended: readonly Intended[] = [
       (/not connected to (?:the )?network|has active endpoints/.test(turn.docker.stderr) &&
         hasEdited(turn, /^declare networks/)) ||
       (aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/)),
+  },
+  {
+    quote: 'A new label keeps the network.',
+    explains: ({ service }, turn) =>
+      isDeployment(turn) &&
+      hasEdited(turn, /^declare networks\.\w+ \{(?:labels|attachable|driver:)/) &&
+      isUntouched(turn.ours, service) &&
+      !isUntouched(turn.docker, service),
+  },
+  {
+    quote: 'It passes on no secrets and configs.',
+    explains: ({ aspect, docker, ours, service }, turn) =>
+      aspect === 'files' &&
+      definitionOf(turn, service).volumes_from !== undefined &&
+      docker.replace(/ ?\/(?:run\/secrets\/token|settings)=\w+/g, '').trim() === ours,
+  },
+  {
+    quote: 'A published port is reserved even if all networks of its service are internal.',
+    explains: (_, { ours, workspace }) =>
+      ours.stderr.includes('CLUSTER_PORT_IN_USE') &&
+      JSON.stringify(workspace).includes('"internal":true'),
   },
   {
     quote: 'A container that you `stop` stays stopped.',
@@ -201,7 +231,10 @@ export const intended: readonly Intended[] = [
   {
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: (_, { docker, ours }) =>
-      ours.code === 0 && /is missing dependency|have a conflicting target/.test(docker.stderr),
+      ours.code === 0 &&
+      /is missing dependency|have a conflicting target|no such service: \w+: disabled/.test(
+        docker.stderr,
+      ),
   },
   {
     quote: 'A change of `placement` replaces the containers',
