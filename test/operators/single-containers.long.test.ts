@@ -9,7 +9,11 @@ vi.setConfig({ testTimeout: 120_000 });
 /** A site behind a migration. `release(2, 'crashes')` deploys a version whose migration fails. */
 async function site(line: string, replicas = 1) {
   const one = await scene();
-  const release = (version: number, behaviour: 'finishes' | 'crashes'): Promise<string> => {
+  const release = (
+    version: number,
+    behaviour: 'finishes' | 'crashes',
+    command = line,
+  ): Promise<string> => {
     const tag = `${version}`;
     publish(one.cluster.registry, { name: 'init', tag, version, behaviour, volumes: [] });
     publish(one.cluster.registry, { name: 'web', tag, version, behaviour: 'serves', volumes: [] });
@@ -18,7 +22,7 @@ async function site(line: string, replicas = 1) {
       init: { image: `init:${tag}` },
       web: { image: `web:${tag}`, depends_on, deploy: { replicas } },
     });
-    return one.attempt(line);
+    return one.attempt(command);
   };
   return { ...one, release };
 }
@@ -202,3 +206,12 @@ test.for(['crashed', 'stopped'])(
     expect(engine.containers.get(idOf('web')).pid).not.toBe(pid);
   },
 );
+
+test('`create` starts nothing that a failed first deployment has left waiting', async () => {
+  const { release, run, running } = await site('compose up -d');
+  expect(await release(1, 'crashes')).toMatch(/^failed/);
+  await release(2, 'finishes', 'compose create');
+  expect(running()).toEqual([]);
+  await run('compose start');
+  expect(running().map((one) => one.service)).toEqual(['web']);
+});

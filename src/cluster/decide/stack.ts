@@ -435,15 +435,19 @@ function serviceChanges(
   return [...changes, ...wakeByDeployment(service, due, waking)];
 }
 
-/** Whether nothing of a service runs, or is due to. A migration is due as long as a running service needs it. */
+/**
+ * Whether nothing of a service runs, or is due to. A migration is due as long as a running service needs it. A first
+ * container that a failed deployment has left waiting doesn't count.
+ */
 function isDown(view: View, service: ServiceObject): boolean {
   if (service.desired !== 'running') return true;
-  const isWaiting = ({ desired, spec }: ServiceObject): boolean =>
-    desired === 'running' &&
-    spec.depends_on?.[service.name]?.condition === 'service_completed_successfully';
-  if (hasTriggers(service.spec) || servicesOfProject(view, service.projectName).some(isWaiting))
-    return false;
-  return tasksOfService(view, service.id).every((task) => isAtRest(view, task));
+  const isInUse = (task: TaskObject): boolean =>
+    !isAtRest(view, task) && (task.status.startedMs !== null || task.rollout !== undefined);
+  const runs = ({ id, desired, spec }: ServiceObject): boolean =>
+    desired === 'running' && (hasTriggers(spec) || tasksOfService(view, id).some(isInUse));
+  const needsIt = (one: ServiceObject): boolean =>
+    one.spec.depends_on?.[service.name]?.condition === 'service_completed_successfully' && runs(one);
+  return !runs(service) && !servicesOfProject(view, service.projectName).some(needsIt);
 }
 
 /** An update to this version has begun before, and was undone before it replaced a container. */

@@ -149,6 +149,11 @@ export const intended: readonly Intended[] = [
       JSON.stringify(workspace).includes('"internal":true'),
   },
   {
+    quote: 'a taken port in `compose create`',
+    explains: (_, { step, ours }) =>
+      / create|--no-start/.test(step) && /port \S+ is published by/.test(ours.stderr),
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),

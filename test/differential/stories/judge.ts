@@ -8,7 +8,7 @@ import type { Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
 import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf } from './turn.ts';
-import { checkoutOf } from './workspace.ts';
+import { checkoutOf, hasBrokenVersion } from './workspace.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -127,8 +127,14 @@ function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
   // Docker's dry run foresees no failure, and may wait for ever. The next step shows whether ours was right.
   if (step.includes('--dry-run')) return aspect === 'exit' && [0, timedOut].includes(docker.code);
-  // A rebuild under `watch` may also replace the dependencies of its service, and doesn't start them.
-  if (step.startsWith('write ') && docker.after.containers.some((one) => one.state === 'created'))
+  // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
+  const serving = ({ containers }: Scene): number =>
+    containers.filter((one) => one.state === 'serving').length;
+  if (
+    step.startsWith('write ') &&
+    !hasBrokenVersion(workspace) &&
+    serving(docker.after) < serving(docker.before)
+  )
     return true;
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && step.includes('watch') && ours.split(' ').includes(written);

@@ -121,20 +121,21 @@ function completed(name: string, services: any): any {
     const other = services[reference.replace('service:', '')];
     return other !== undefined && (other.profiles === undefined || rest.profiles !== undefined);
   };
+  const shared = network_mode && isThere(network_mode) ? network_mode : undefined;
   return {
     image: image === undefined ? undefined : `${repository}:${image}`,
     // In a shared network, each service needs a port of its own.
     environment: {
       NAME: name,
       VERSION: 1,
-      PORT: network_mode && 1000 + name.charCodeAt(0) + name.length,
+      PORT: shared && 1000 + name.charCodeAt(0) + name.length,
       ...environment,
     },
     healthcheck: healthcheck && { ...quickCheck, ...healthcheck },
     depends_on: Array.isArray(depends_on)
       ? depends_on.filter(isThere)
       : depends_on && Object.fromEntries(Object.entries(depends_on).filter(([other]) => isThere(other))),
-    network_mode: network_mode && isThere(network_mode) ? network_mode : undefined,
+    network_mode: shared,
     volumes_from: volumes_from?.filter(isThere),
     ...rest,
   };
