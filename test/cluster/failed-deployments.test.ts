@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import {
   decideDown,
+  decideRemove,
   decideRestart,
   decideScale,
   decideStart,
@@ -15,6 +16,7 @@ import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
+import { updatingOf } from '../../src/model/services/updating.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
 
 // What serves after a deployment, and what starts again after one has failed.
@@ -49,11 +51,12 @@ function worldWith(behaviours = {}, nodes = 1) {
   return world;
 }
 
-/** Deploys, and returns how the command ends. */
-function up(world, services, name = 'shop') {
+/** Follows a command about these services, and returns how it ends. */
+function outcome(world, services, act, projectName = 'shop') {
   const fromRevision = world.view.revision;
-  expect(world.up(file(services, name)).isRefused).toBe(false);
-  const goal = { projectName: name, services: Object.keys(services), goal: 'started', fromRevision };
+  act();
+  const updating = updatingOf(allOf(world.view, 'service'));
+  const goal = { projectName, services, goal: 'started', fromRevision, updating };
   let verdict = 'open';
   for (let ticks = 0; ticks < 500 && verdict === 'open'; ticks += 1) {
     verdict = judgeGoal(world.view, goal).kind;
@@ -62,6 +65,21 @@ function up(world, services, name = 'shop') {
   world.settle(500);
   return verdict;
 }
+
+function up(world, services, name = 'shop', options = {}) {
+  const given = file(services, name);
+  const deploy = () =>
+    expect(world.up({ ...given, options: { ...given.options, ...options } }).isRefused).toBe(false);
+  return outcome(world, options.services ?? Object.keys(services), deploy, name);
+}
+
+const scale = (world, replicas) =>
+  outcome(world, Object.keys(replicas), () =>
+    world.decide((view) => decideScale(view, { projectName: 'shop', replicas })),
+  );
+
+const start = (world, services) =>
+  outcome(world, services, () => world.decide((view) => decideStart(view, scope(services)).changes));
 
 function command(world, decide) {
   world.decide(decide);
@@ -137,6 +155,12 @@ describe.for([
     isRepaired(world);
   });
 
+  test('`start` fails with the migration, which it runs again', () => {
+    const world = failed();
+    expect(start(world, ['migrate', 'web', 'proxy'])).toBe('failed');
+    isRepaired(world);
+  });
+
   test('a migration that has completed at its second start may be removed during the update', () => {
     const world = failed();
     world.behaviours.bad = { exits: 0 };
@@ -159,6 +183,89 @@ describe.for([
     const world = failed();
     command(world, (view) => decideStop(view, scope(['web', 'proxy'])));
     expect([up(world, shop('bad', image)), serving(world)]).toEqual(['failed', '']);
+  });
+});
+
+test.for([
+  ['stop', (view) => decideStop(view, scope(['migrate']))],
+  ['rm', (view) => decideRemove(view, { ...scope(['migrate']), isStopping: false }).changes],
+  ['rm -s', (view) => decideRemove(view, { ...scope(['migrate', 'web']), isStopping: true }).changes],
+])('after a failed first deployment, `%s` starts no dependent', ([, decide]) => {
+  const shop = (image) => ({
+    migrate: service({ image }),
+    web: service({ image: 'web', depends_on: dependsOn({ migrate: 'service_completed_successfully' }) }),
+    proxy: service({ image: 'proxy', depends_on: dependsOn({ web: 'service_started' }) }),
+  });
+  const world = worldWith({ bad: { exits: 1 }, fixed: { exits: 0 } });
+  expect(up(world, shop('bad'))).toBe('failed');
+  command(world, decide);
+  expect(serving(world)).toBe('');
+  expect([up(world, shop('fixed')), serving(world)]).toEqual(['reached', 'proxy web']);
+});
+
+describe.for(['service_started', 'service_healthy'] as const)(
+  'a service that is held: %s',
+  (condition) => {
+    const shop = (api, web) => ({
+      api: service({ image: api, restart: 'always', ...check }),
+      web: service({ image: web, restart: 'always', depends_on: dependsOn({ api: condition }) }),
+      proxy: service({ image: 'proxy', depends_on: dependsOn({ web: 'service_started' }) }),
+    });
+    const held = () => {
+      const world = worldWith({ 'api:1': { health: 'healthy' }, 'api:2': { health: 'unhealthy' } });
+      up(world, shop('api:1', 'web:1'));
+      expect(up(world, shop('api:2', 'web:2'))).toBe('failed');
+      expect(serving(world)).toBe('api:1 proxy web:1');
+      return world;
+    };
+
+    test('`start` brings back the version that served', () => {
+      const world = held();
+      command(world, (view) => decideStop(view, scope()));
+      expect([start(world, ['api', 'web', 'proxy']), serving(world)]).toEqual([
+        'reached',
+        'api:1 proxy web:1',
+      ]);
+    });
+
+    test('`scale` adds and removes containers of the version that serves', () => {
+      const world = held();
+      for (const web of [1, 2, 3, 1])
+        expect([scale(world, { web }), serving(world)]).toEqual([
+          'reached',
+          `api:1 proxy${' web:1'.repeat(web)}`,
+        ]);
+      expect([up(world, shop('api:1', 'web:2')), serving(world)]).toEqual([
+        'reached',
+        'api:1 proxy web:2',
+      ]);
+    });
+  },
+);
+
+describe('a dependency that crashes after it has started', () => {
+  const deploy = { resources: {}, placement: {}, update_config: { failure_action: 'rollback' } };
+  const shop = (api, web) => ({
+    api: service({ image: api, deploy, ...networks }),
+    web: service({ image: web, ...networks, depends_on: dependsOn({ api: 'service_started' }) }),
+  });
+
+  test('releases no held dependent in a forced second attempt', () => {
+    const world = worldWith({ 'api:2': { rejects: true } });
+    up(world, shop('api:1', 'web:1'));
+    up(world, shop('api:2', 'web:2'));
+    world.behaviours['api:2'] = { exits: 1 };
+    const verdict = up(world, shop('api:2', 'web:2'), 'shop', {
+      services: ['api'],
+      forceRecreate: true,
+    });
+    expect([verdict, serving(world)]).toEqual(['failed', 'api:1 web:1']);
+  });
+
+  test('holds no dependent whose old container has already gone', () => {
+    const world = worldWith({ 'api:2': { exits: 1 } });
+    up(world, shop('api:1', 'web:1'));
+    expect([up(world, shop('api:2', 'web:2')), serving(world)]).toEqual(['failed', 'api:1 web:2']);
   });
 });
 
@@ -367,10 +474,10 @@ test('`start` is refused while another application has the port', () => {
   const world = worldWith();
   up(world, web('old'));
   command(world, (view) => decideStop(view, scope()));
-  const start = () => refuseLostPorts(world.view, decideStart(world.view, scope()).changes);
-  expect(start).not.toThrow();
+  const decide = () => refuseLostPorts(world.view, decideStart(world.view, scope()).changes);
+  expect(decide).not.toThrow();
   up(world, web('live'), 'live');
-  expect(start).toThrow('port 81/tcp is published by live-web-1');
+  expect(decide).toThrow('port 81/tcp is published by live-web-1');
 });
 
 test.for(['a', 'z'])(

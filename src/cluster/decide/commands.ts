@@ -28,6 +28,7 @@ import { refuseReplicas } from './replicas.ts';
 import { withLastChange } from './service-change.ts';
 import { volumeKeysOf } from './stack-refs.ts';
 import { howToStop } from './stops.ts';
+import { isPaused, isUpdateHeld } from './update.ts';
 import { scaled } from './versions.ts';
 import { select, withRestartedDependents } from '../../graph/selection.ts';
 import { servicesUsing, userNames } from './users.ts';
@@ -82,7 +83,11 @@ export function decideStart(
 ): { readonly changes: readonly Change[]; readonly services: readonly string[] } {
   const services = servicesToStart(view, options);
   checkStart(view, services, options);
-  const changes = services.flatMap((service) => startOne(view, service, options));
+  // Nothing waits for the successors that a failed deployment has left.
+  const free = services.filter((one) => !isUpdateHeld(one)).map((one) => one.name);
+  const awaited =
+    options.isAlone === true ? options.services : free.length < services.length ? free : null;
+  const changes = services.flatMap((service) => startOne(view, service, { ...options, awaited }));
   return { changes, services: changes.length === 0 ? [] : services.map((one) => one.name).sort() };
 }
 
@@ -91,7 +96,11 @@ export function servicesToStart(view: View, options: StartOptions): ServiceObjec
   return chosen(view, options, options.isAlone !== true);
 }
 
-function startOne(view: View, service: ServiceObject, options: StartOptions): Change[] {
+function startOne(
+  view: View,
+  service: ServiceObject,
+  options: StartOptions & { readonly awaited: readonly string[] | null },
+): Change[] {
   const isKept = isJob(service.spec) && !options.services.includes(service.name);
   const tasks = tasksOfService(view, service.id).filter((task) => !(isKept && task.isDone));
   const woken = wake(
@@ -102,9 +111,9 @@ function startOne(view: View, service: ServiceObject, options: StartOptions): Ch
   );
   // A container may still wait for the dependencies of an earlier command.
   const isWaiting = tasks.some((task) => task.desired === 'prepared');
-  const isAsItWas = !isWaiting && (woken.length === 0 || options.isAlone !== true);
+  const isAsItWas = !isWaiting && (woken.length === 0 || options.awaited === null);
   if (service.desired === 'running' && isAsItWas && service.failedDependency == null) return woken;
-  const started = asStarted(service, options.isAlone === true ? options.services : null);
+  const started = asStarted(service, options.awaited);
   return [patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...started }), ...woken];
 }
 
@@ -335,8 +344,9 @@ export function decideScale(
         hint: 'remove container_name from the compose file',
       });
     }
+    const started = isPaused(service) ? {} : asStarted(service, null);
     return [
-      put(withLastChange(service, { ...service, ...scaled(service, replicas) })),
+      put(withLastChange(service, { ...service, ...scaled(service, replicas), ...started })),
       ...wake(service, stopped),
     ];
   });

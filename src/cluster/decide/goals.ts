@@ -14,7 +14,7 @@ import { isOutOfReach } from './relocate.ts';
 import { lenderOf } from './updates/lent-routes.ts';
 import { mayRestartFormer } from './updates/restarts.ts';
 import { updateError } from './updates/update-text.ts';
-import { isHalted, presentUpdate } from './update.ts';
+import { isHalted, isUpdateHeld, presentUpdate } from './update.ts';
 import { dependencyError, skippedDependencies, verdictOf } from './verdict.ts';
 import {
   allOf,
@@ -27,7 +27,6 @@ import {
 } from '../state/view.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
-import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isOnlyCause } from '../../model/failure-causes.ts';
 import type { Goal } from '../../model/progress.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
@@ -142,12 +141,13 @@ function judgeService(
     goal === 'restarted' ? restartFailure({ view, service, nowMs: view.timeMs }) : null;
   if (unrestarted !== null) return { isReached: false, failures: [unrestarted] };
   const [first] = all;
-  if (update !== null && first !== undefined && isFailureOf(scope, service, update))
+  const hasFailed = update !== null && !isUpdating && update.message !== null;
+  if (hasFailed && first !== undefined && isUpdateOf(scope, service))
     return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
   const blocked = isUpdating ? blockedUpdate(view, service, tasks) : null;
-  // A restart is about the containers that serve, and not about their successors.
-  if (goal === 'restarted' && blocked?.error.code === 'CLUSTER_DEPENDENCY_FAILED')
-    return judgeReplica(view, service, tasks, goal);
+  const isBlockedRestart = goal === 'restarted' && blocked?.error.code === 'CLUSTER_DEPENDENCY_FAILED';
+  if (isUpdating && (isBlockedRestart || isLeftHeld(scope, service)))
+    return leaving.some(isAlive) ? { isReached, failures } : judgeReplica(view, service, tasks, goal);
   if (blocked !== null) failures.push(blocked);
   for (const task of isToRun(goal) ? withoutStopped(tasks) : tasks) {
     // The result of the new container decides the update.
@@ -241,13 +241,14 @@ function blockedUpdate(
   return verdict.kind === 'failed' ? { task, error: dependencyError(verdict) } : null;
 }
 
-function isFailureOf(
-  scope: GoalScope,
-  { name }: ServiceObject,
-  { revision, endedMs, message }: ServiceUpdate,
-): boolean {
-  const isOwn = revision >= (scope.fromRevision ?? Infinity) || scope.updating?.includes(name) === true;
-  return endedMs !== null && message !== null && isOwn;
+function isUpdateOf(scope: GoalScope, { name, update }: ServiceObject): boolean {
+  const isOwn = (update?.revision ?? -1) >= (scope.fromRevision ?? Infinity);
+  return isOwn || scope.updating?.includes(name) === true;
+}
+
+/** An earlier deployment has left it held, so the command is about the containers that serve. */
+function isLeftHeld(scope: GoalScope, service: ServiceObject): boolean {
+  return isUpdateHeld(service) && scope.updating !== undefined && !isUpdateOf(scope, service);
 }
 
 /**
@@ -258,11 +259,13 @@ function judgeDependencies(view: View, scope: GoalScope): GoalVerdict {
   const project = projectGraph(view, scope.projectName);
   let isReached = true;
   const failures: Failure[] = [];
+  const held = [...project.services.values()].filter((one) => isLeftHeld(scope, one));
+  const among = scope.services.filter((name) => held.every((one) => one.name !== name));
   for (const name of scope.services) {
     const service = project.services.get(name);
     const [task] = project.tasks.get(name) ?? [];
     if (service === undefined || task === undefined) continue;
-    const verdict = verdictOf(project, service, scope.services);
+    const verdict = verdictOf(project, service, among);
     if (verdict.kind === 'failed') failures.push({ task, error: dependencyError(verdict) });
     if (verdict.kind === 'waits') isReached = false;
   }

@@ -9,15 +9,16 @@ import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots 
 import { fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
-import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
+import { type ServiceContext, type FilledSlot, isServing, nameOf, slotsOf } from './slots.ts';
 import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
-import { failedJobOf, isJobMended } from './verdict.ts';
+import { holdDependents } from './updates/held-dependents.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
-import { isServedFormer, restartOf } from './updates/restarts.ts';
+import { isServedFormer } from './updates/restarts.ts';
 import { withSlotsHeld } from './updates/waiting-update.ts';
+import { versionOf } from './versions.ts';
 import { respectDependencies } from './wake.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 import { lostSlots } from './members/deferred-slots.ts';
@@ -124,7 +125,7 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
       ],
       wakeAtMs: step.wakeAtMs,
     };
-  const marks = holdForFailedJob(context);
+  const marks = holdDependents(context, {});
   if (marks.length > 0) return { changes: marks, wakeAtMs: null };
   const changes: Change[] = [];
   const dependentsToPause = new Set<TaskObject>();
@@ -159,48 +160,27 @@ function noteResult({ view, project, service }: ServiceContext, next: Partial<Se
 }
 
 /**
- * Marks the services whose new containers wait for an update that fails now. They must not start with the former
- * version that its rollback brings back. An atomic deployment returns all services by itself.
- */
-function holdDependents(
-  { view, project, service }: ServiceContext,
-  next: Partial<ServiceObject>,
-): Change[] {
-  const isFailing = service.update?.state === 'updating' && hasFailure(next);
-  if (!isFailing || isInRelease(view, service) || next.update?.state === 'updating') return [];
-  return (project.graph.neededBy.get(service.name) ?? []).flatMap(({ from, isRequired }) => {
-    const dependent = project.services.get(from);
-    if (dependent?.desired !== 'running' || !isRequired) return [];
-    const isNew = (task: TaskObject): boolean =>
-      (task.desired === 'fetched' || task.desired === 'prepared') && restartOf(dependent, task) === null;
-    return project.tasks.get(from)?.some(isNew) === true
-      ? patch<'service'>(dependent, { failedDependency: service.name })
-      : [];
-  });
-}
-
-/** Marks a service whose update waits for a job that has failed, until that job completes or a deployment comes. */
-function holdForFailedJob({ view, project, service }: ServiceContext): Change[] {
-  if (isJobMended(project, service)) return [patch<'service'>(service, { failedDependency: null })];
-  const isWaiting = presentUpdate(service)?.state === 'updating' && service.failedDependency == null;
-  const failedDependency =
-    isWaiting && !isInRelease(view, service) ? failedJobOf(project, service) : undefined;
-  return failedDependency === undefined ? [] : [patch<'service'>(service, { failedDependency })];
-}
-
-function isInRelease(view: ServiceContext['view'], { projectName }: ServiceObject): boolean {
-  return get(view, 'project', projectName)?.release?.state === 'open';
-}
-
-/**
  * A paused update doesn't reach the remaining slots. If a container there has to move to another node or to start
- * again, its slot stays with its version; null if there is none.
+ * again, its slot stays with its version; null if there is none. A held service that is scaled up stays with its
+ * former version in all slots.
  */
 function heldBack(
   { view, service }: ServiceContext,
   slots: readonly FilledSlot[],
 ): ServiceUpdate | null {
-  if (presentUpdate(service) === null) return null;
+  const update = presentUpdate(service);
+  if (update === null) return null;
+  const isScaledUp = slots.some(({ tasks, hasFailed }) => tasks.length === 0 && !hasFailed);
+  if (service.failedDependency != null && isScaledUp && versionOf(service, update.from) !== null)
+    return withSlotsHeld(
+      view,
+      service,
+      slots.flatMap(({ slot, hasFailed, successor }) =>
+        hasFailed || successor?.desired === 'running'
+          ? []
+          : { slot, containerName: nameOf(service, slot), ...update.from },
+      ),
+    );
   const isDue = (task: TaskObject): boolean =>
     isServing(task)
       ? isToMove(view, service, task)

@@ -148,6 +148,11 @@ export function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): 
   return (update?.message ?? null) !== null;
 }
 
+/** Whether its update waits for a dependency that has failed. */
+export function isUpdateHeld(service: ServiceObject): boolean {
+  return service.failedDependency != null && presentUpdate(service)?.state === 'updating';
+}
+
 export function isPaused(service: ServiceObject): boolean {
   const state = presentUpdate(service)?.state;
   return state === 'paused' || state === 'rollback_paused';

@@ -42,7 +42,7 @@ const holds: Verdict = { kind: 'holds' };
 
 /**
  * The combined verdict on all dependencies of a service, or on those `among` the given services: the first
- * failure, otherwise the first one that is not ready.
+ * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold.
  */
 export function verdictOf(
   project: ProjectGraph,
@@ -50,54 +50,38 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const failed = service.failedDependency ?? '';
-  const dependency = project.services.get(failed);
-  const isWaiting =
-    service.spec.depends_on?.[failed] !== undefined &&
-    among?.includes(failed) !== false &&
-    presentUpdate(service)?.state === 'updating';
-  const hasFailed = ({ to }: Edge): boolean => to === failed && hasFailure(dependency ?? {});
   return combined([
     ...missingOwners(project, service),
-    // The graph has no edge to a service that was removed.
-    ...(isWaiting && isEvaded(project, service, failed) ? [failedUpdate(failed)] : []),
-    ...edges.map((edge) => (hasFailed(edge) ? failedUpdate(edge.to) : verdictOfEdge(project, edge))),
+    among === null ? verdictOfHold(project, service) : holds,
+    ...edges.map((edge) => verdictOfEdge(project, edge)),
   ]);
 }
 
-/** Whether a command has only got a failed dependency out of the way, so that the service must go on waiting. */
-function isEvaded(project: ProjectGraph, { spec }: ServiceObject, name: string): boolean {
+/**
+ * Whether the dependency that had failed for a service is mended. It is not if a command has only got it out of the
+ * way, nor before its next update has succeeded.
+ */
+export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Verdict {
+  const name = service.failedDependency;
+  if (name == null) return holds;
   const dependency = project.services.get(name);
-  const isOneOff = spec.depends_on?.[name]?.condition === 'service_completed_successfully';
-  return (
+  const isOneOff = service.spec.depends_on?.[name]?.condition === 'service_completed_successfully';
+  const isUnmended =
     dependency?.desired !== 'running' ||
+    hasFailure(dependency) ||
     dependency.replicas === 0 ||
     (project.tasks.get(name) ?? []).every(isLeaving) ||
     dependency.isRolledBackByHand === true ||
     // `service update` changes the former version, to which a failed update has returned.
-    (dependency.putMs !== undefined && !isOneOff)
-  );
-}
-
-/** Whether the one-off service that had failed for this service has completed since. */
-export function isJobMended(project: ProjectGraph, service: ServiceObject): boolean {
-  const name = service.failedDependency ?? '';
-  const job = project.services.get(name);
-  return (
-    job !== undefined &&
-    !hasFailure(job) &&
-    !isEvaded(project, service, name) &&
-    isFinished(project, name)
-  );
-}
-
-/** The one-off service whose failure holds back the new containers of a service; undefined if there is none. */
-export function failedJobOf(project: ProjectGraph, service: ServiceObject): string | undefined {
-  return needsOf(project, service).find(
-    (edge) =>
-      edge.condition === 'service_completed_successfully' &&
-      verdictOfEdge(project, edge).kind === 'failed',
-  )?.to;
+    (dependency.putMs !== undefined && !isOneOff);
+  if (isUnmended)
+    return {
+      kind: 'failed',
+      reason: `the last deployment of service ${name} has failed`,
+      hint: `correct service ${name}, and deploy again`,
+    };
+  const isUpdating = presentUpdate(dependency)?.endedMs === null;
+  return isUpdating ? { kind: 'waits', reason: `waits until ${name} is replaced` } : holds;
 }
 
 /**
@@ -132,14 +116,6 @@ function combined(verdicts: readonly Verdict[]): Verdict {
     verdicts.find((one) => one.kind === 'waits') ??
     holds
   );
-}
-
-function failedUpdate(to: string): Failed {
-  return {
-    kind: 'failed',
-    reason: `the last deployment of service ${to} has failed`,
-    hint: `correct service ${to}, and deploy again`,
-  };
 }
 
 /**
@@ -233,7 +209,7 @@ export function dependencyError({ reason, hint, fact }: Failed): ObjectError {
  * deployment (`--no-deps`), was stopped by a command, or is scaled to 0. An optional dependency is ignored
  * when it fails. So is a replica that waits for a lost node, unless all of them do.
  */
-function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
+export function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   const dependency = project.services.get(edge.to);
   if (dependency === undefined || dependency.desired !== 'running' || dependency.replicas === 0)
     return holds;

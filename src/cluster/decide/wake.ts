@@ -72,8 +72,8 @@ export function ignoringOthers(
 }
 
 /**
- * What `start` and `restart` change in a service, apart from its state. They never let a new version pass a dependency
- * that holds it back. `named`: the only services that the command starts; null if it also starts their dependencies.
+ * What `start`, `restart` and `scale` change in a service, apart from its state. They never let an update pass a
+ * dependency that holds it back. `named`: the only services that the command starts; null if it waits for the others.
  */
 export function asStarted(
   service: ServiceObject,

@@ -1,6 +1,8 @@
 import type { ServiceObject } from '../objects.ts';
 
-/** The names of the services whose update is in progress. */
+/** The names of the services whose update is in progress, and is not held for a failed dependency. */
 export function updatingOf(services: readonly ServiceObject[]): string[] {
-  return services.filter((one) => one.update?.state === 'updating').map((one) => one.name);
+  return services
+    .filter((one) => one.update?.state === 'updating' && one.failedDependency == null)
+    .map((one) => one.name);
 }

@@ -33,7 +33,7 @@ export function reasonOfWait(view: View, service: ServiceObject): string | null 
 export function withSlotsHeld(
   view: View,
   service: ServiceObject,
-  tasks: readonly TaskObject[],
+  tasks: readonly Pick<TaskObject, 'slot' | 'containerName' | 'specHash' | 'forceCount'>[],
 ): ServiceUpdate | null {
   const update = presentUpdate(service);
   if (update === null || tasks.length === 0 || service.previous?.isSuperseded === true) return null;
