@@ -428,6 +428,37 @@ test('a service keeps serving if the port that it is to get stays with a failed 
   expect([up(world, next), serving(world)]).toEqual(['failed', 'api:1@:80 web:1@:81']);
 });
 
+test.for([
+  ['a sibling', {}],
+  ['a sibling that depends on it', { depends_on: dependsOn({ web: 'service_started' }) }],
+])('a stopped service gets its port back from %s', ([, fields]) => {
+  const ports = [{ target: 80, published: '81' }];
+  const shop = (owner) => ({
+    web: service({ image: 'web', ...networks, ...(owner === 'web' && { ports }) }),
+    api: service({ image: 'api', ...networks, ...fields, ...(owner === 'api' && { ports }) }),
+  });
+  const world = worldWith();
+  up(world, shop('web'));
+  command(world, (view) => decideStop(view, scope(['web'])));
+  up(world, shop('api'), 'shop', { services: ['api'], noDeps: true });
+  expect([up(world, shop('web')), serving(world)]).toEqual(['reached', 'api web@:81']);
+});
+
+describe('the port of a sibling', () => {
+  const on = (image, published) => service({ image, ...networks, ports: [{ target: 80, published }] });
+  test.for([
+    ['is refused', {}, true],
+    ['is not refused if the container stays as it is', { noRecreate: true }, false],
+    ['is not refused if nothing starts', { noStart: true }, false],
+  ] as const)('%s', ([, options, isRefused]) => {
+    const world = worldWith();
+    up(world, { api: on('api', '81'), web: on('web', '82') });
+    const given = file({ api: on('api', '82'), web: on('web', '81') });
+    const asked = { ...given, options: { ...given.options, services: ['web'], ...options } };
+    expect(world.up(asked).isRefused).toBe(isRefused);
+  });
+});
+
 test('a one-off container does not wait for a stopped service of a stack', () => {
   const world = worldWith();
   const deploy = { resources: {}, placement: {}, labels: { 'com.docker.stack.namespace': 'shop' } };

@@ -2,11 +2,11 @@ import type { NodeProxyReport } from '../../api/ingress.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { isErrorCode } from '../../base/error-codes.ts';
 import { isEveryAddress } from '../../base/ports.ts';
+import { isReplacedBy } from '../../cluster/decide/taken-ports.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import { endCommand, ownerText } from '../../model/standalone.ts';
-import type { TaskObject } from '../../model/task-object.ts';
 import { isAtRest } from '../projects/needs.ts';
 import { type AskedProxy, askProxies, type ProxyParts } from './proxies.ts';
 
@@ -23,17 +23,13 @@ export async function proxyConflicts(
   { deployment, services }: { readonly deployment: Deployment; readonly services: readonly Named[] },
   signal: AbortSignal,
 ): Promise<Diagnostic[]> {
-  const { project, options } = deployment;
+  const { project } = deployment;
   const asked = await askProxies(parts, signal);
   const published = services.flatMap((one) => publishedConflicts(one, asked));
   const [name] = services.find(([, spec]) => routesOf(spec).length > 0) ?? [];
   const hadRoutes = parts.queries.routed().some((one) => one.projectName === project.name);
   if (published.length > 0 || name === undefined || hadRoutes) return published;
-  // These give up their ports, or there would have been a conflict above.
-  const isReplaced = ({ projectName, serviceName }: TaskObject): boolean =>
-    projectName === project.name &&
-    (services.some(([one]) => one === serviceName) ||
-      (options.removeOrphans && !(serviceName in project.services)));
+  const names = services.map(([one]) => one);
   const tasks = parts.queries.tasks(null).filter((one) => !isAtRest(one));
   const found = asked.flatMap(({ node, report }) =>
     (report?.problems ?? []).flatMap(({ code, message, hint, port }): Diagnostic[] => {
@@ -45,7 +41,8 @@ export async function proxyConflicts(
             (one.isOnEveryNode === true || task.nodeId === node.id),
         ),
       );
-      const rival = holders.find((one) => !isReplaced(one));
+      // The others give up their ports, or there would have been a conflict above.
+      const rival = holders.find((one) => !isReplacedBy(deployment, names, one));
       if (rival === undefined && holders.length > 0) return [];
       const text =
         rival === undefined

@@ -230,7 +230,7 @@ function allocateTasks(view: View, projectName: string, resting: Resting): Chang
     const isSpanning = isReachable(view, service);
     for (const task of tasks) {
       if (task.isAllocated && task.desired === 'prepared')
-        changes.push(...renewPorts(ports, { service, task, isSpanning }));
+        changes.push(...renewPorts(view, ports, { service, task, isSpanning }));
       else if (task.isAllocated && isSpanning) changes.push(...spreadPorts(ports, service, task));
       if (task.isAllocated || task.nodeId === null || isLeaving(task) || !isCurrent(task, service))
         continue;
@@ -271,15 +271,16 @@ export function bookChanges({ network, cursor, blocks, blockCursors }: AddressBo
 
 /**
  * For ports that were taken while the container was stopped: another port of the range, or an error that says
- * who uses it.
+ * who uses it. It waits for a port that passes back to it.
  */
 function renewPorts(
+  view: View,
   book: PortBook,
   wanted: { readonly service: ServiceObject; readonly task: TaskObject; readonly isSpanning: boolean },
 ): Change[] {
-  const { task } = wanted;
+  const { service, task } = wanted;
   const { error } = task.status;
-  if (!hasLostPort(book, task))
+  if (!hasLostPort(book, task) || portHoldersAwaitedBy(view, service, task).length > 0)
     return error?.code === 'CLUSTER_PORT_IN_USE'
       ? [patch<'task'>(task, { status: { ...task.status, error: null } })]
       : [];

@@ -33,13 +33,15 @@ export function checkTakenPorts(
   if (options.noStart && isStandalone(project.name)) return [];
   const book = new PortBook(view);
   const all = allOf(view, 'node');
-  const changed = new Set(chosen.map(([name]) => name));
+  const names = chosen.map(([name]) => name);
+  // Only a sibling that keeps running is in the way, and only if containers are replaced.
   const isOfDeployment = (task: TaskObject): boolean =>
-    task.projectName === project.name &&
-    (changed.has(task.serviceName) ||
-      options.noStart ||
-      (options.removeOrphans && !(task.serviceName in project.services)) ||
-      isPassingPort(view, task));
+    isReplacedBy({ project, options }, names, task) ||
+    (task.projectName === project.name &&
+      (options.noStart ||
+        options.noRecreate ||
+        task.desired !== 'running' ||
+        isPassingPort(view, task)));
   const found = chosen.flatMap(([name, spec]) => {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, options) === 0) return [];
     const constraints = spec.deploy?.placement?.constraints ?? [];
@@ -61,6 +63,16 @@ export function checkTakenPorts(
     });
   });
   return found.slice(0, limits.diagnosticsMax);
+}
+
+/** Whether a deployment of these services changes or removes the service of a task. */
+export function isReplacedBy(
+  { project, options }: Pick<Deployment, 'project' | 'options'>,
+  names: readonly string[],
+  { projectName, serviceName }: TaskObject,
+): boolean {
+  const isRemoved = options.removeOrphans && !(serviceName in project.services);
+  return projectName === project.name && (isRemoved || names.includes(serviceName));
 }
 
 /** A container that keeps the port; null if there is a node where none has it. */

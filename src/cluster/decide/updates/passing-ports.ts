@@ -58,7 +58,7 @@ export const portWaitsOf: (
   const heirs = servicesOfProject(view, projectName).filter((one) => one.desired === 'running');
   return heirs.flatMap((heir) =>
     sortedTasksInReach(view, heir.id)
-      .filter((one) => !one.isAllocated && one.status.state === 'fetched' && isCurrent(one, heir))
+      .filter((one) => isReadyForPorts(one) && isCurrent(one, heir))
       .flatMap((next) =>
         portHoldersAwaitedBy(view, heir, next).flatMap((task) => {
           // The order of the update decides within a slot.
@@ -68,6 +68,11 @@ export const portWaitsOf: (
       ),
   );
 });
+
+/** A new container has its image, or a stopped one is to start again. */
+function isReadyForPorts({ isAllocated, desired, status }: TaskObject): boolean {
+  return isAllocated ? desired === 'prepared' : status.state === 'fetched';
+}
 
 const holdersOf = perProject((view, projectName): readonly Holder[] =>
   servicesOfProject(view, projectName).flatMap((service) => {
