@@ -183,7 +183,9 @@ async function kill(
 ): Promise<void> {
   const { id, nodeId } = container;
   const number = knownSignal(signal);
-  const task = getsSuccessor(context.queries, id) ? context.queries.taskOfContainer(id) : null;
+  const own = context.queries.taskOfContainer(id);
+  const policy = context.queries.get('service', own?.serviceId ?? '')?.spec.deploy?.restart_policy;
+  const task = getsSuccessor(context.queries, id) && policy?.condition !== 'none' ? own : null;
   if (isUp(container) && number === sigkill) {
     context.eventLog.expectKill(id);
     if (task === null) return stop(context, { ...container, how: { graceMs: 0 } }, caller);

@@ -1,20 +1,12 @@
 import { composeHashOf } from '../../cluster/lower/compose-hash.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { ContainerInfo } from '../../model/container.ts';
-import { isOfStack } from '../../model/services/service-kinds.ts';
 import { isAlone, isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { serviceNameOf, taskNameOf } from '../../model/services/names.ts';
+import { isSwarmTask } from './swarm-containers.ts';
 
 type Labels = ContainerInfo['labels'];
-
-/** Whether the container is replaced when it is gone, as a task of Swarm is. Workers know no applications. */
-export function isSwarmTask(queries: Queries, { projectName, serviceId }: TaskObject): boolean {
-  const service = queries.get('service', serviceId);
-  if (isStandalone(projectName) || service?.run !== undefined) return false;
-  if (service !== null && isOfStack(service.spec)) return true;
-  return !queries.get('project', projectName)?.workingDir || queries.all('node').length > 1;
-}
 
 /**
  * The labels of a container, with those that can change while it exists: what Docker Compose compares to find out
@@ -27,7 +19,9 @@ export function labelsOf(
 ): Labels {
   if (task === null || isStandalone(task.projectName)) return labels;
   const service = queries.get('service', task.serviceId);
-  const isOfSwarm = isSwarmTask(queries, task);
+  // In a cluster, each container of a service is replaced when it is gone.
+  const isOfSwarm =
+    isSwarmTask(queries, task) || (service?.run === undefined && queries.all('node').length > 1);
   const current = service?.specHash === task.specHash ? service : undefined;
   const hash = current === undefined || isOfSwarm ? current?.composeHash : composeHashOf(current, task);
   return {

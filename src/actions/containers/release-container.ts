@@ -1,6 +1,6 @@
 import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
-import { isSwarmTask } from './container-labels.ts';
+import { isSwarmTask } from './swarm-containers.ts';
 
 /**
  * Takes a container out of its application, so that another tool can remove it without getting a
