@@ -17,6 +17,7 @@ import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
 import {
   canBeSetAside,
   isToSetAside,
+  keepsAllVolumes,
   replacedAfterDown,
   type Dropping,
   volumesSetAside,
@@ -46,19 +47,12 @@ import { decideRollback, type Rollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
 import { withPut } from '../cluster/decide/docker-clients/service-put.ts';
 import { decideStack, type StackDecision } from '../cluster/decide/stack.ts';
-import {
-  get,
-  servicesOfProject,
-  tasksOfService,
-  type View,
-  volumesOfProject,
-} from '../cluster/state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
 import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
 import type { DeploymentFacts } from '../model/data/harm-facts.ts';
 import type { InformedDeployment, PreparedDeployment } from '../model/deployment.ts';
 import { isServedFormer } from '../cluster/decide/updates/restarts.ts';
 import { withSlotsHeld } from '../cluster/decide/updates/waiting-update.ts';
-import { hasStackLabel, isOfStack } from '../model/services/service-kinds.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
 import type { ChangeEvent, Goal } from '../model/progress.ts';
@@ -238,7 +232,7 @@ export function createControl(options: {
         const dropping = {
           projectName: deployment.project.name,
           anonymousVolumes,
-          isImplicit: isGuarded(deployment),
+          areAllKept: isGuarded(deployment),
         };
         return anonymousVolumes.length === 0
           ? decision
@@ -377,15 +371,12 @@ function sparedServices(changes: readonly Change[]): Pick<ControlResponse, 'spar
 function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerator): Decision {
   const orphans = orphansLeft(view, options);
   const left = orphans.length === 0 ? [] : [orphansWarning(orphans)];
-  const removal = { ...options, changes: decideDownWithGuests(view, options) };
+  const areAllKept =
+    options.removeVolumes && keepsAllVolumes(view, options.projectName, options.services);
+  const removal = { ...options, areAllKept, changes: decideDownWithGuests(view, options) };
   const { changes, kept: anonymous } = withAnonymousSetAside(view, removal, ids);
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
-  // Docker keeps a stack's volumes, and 0.7.0 has kept those of a service. So these are set aside, and not deleted.
-  const areAllKept =
-    options.services.length > 0 ||
-    servicesOfProject(view, options.projectName).some((one) => isOfStack(one.spec)) ||
-    volumesOfProject(view, options.projectName).some(hasStackLabel);
   const kept = [
     ...volumesSetAside(view, changes, ids, areAllKept ? canBeSetAside : isToSetAside),
     ...anonymous,

@@ -23,9 +23,9 @@ const listMsMax = 3_000;
 export async function protectedVolumesOf(
   context: ManagerContext,
   projectName: string,
-  { isImplicit = false }: Pick<Dropping, 'isImplicit'> = {},
+  { areAllKept = false }: Pick<Dropping, 'areAllKept'> = {},
 ): Promise<AnonymousVolume[]> {
-  const slots = slotsToSetAside(context.queries.view(), { projectName, isImplicit });
+  const slots = slotsToSetAside(context.queries.view(), { projectName, areAllKept });
   return slots.length === 0
     ? []
     : (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);

@@ -34,6 +34,7 @@ import { includingGuests, type Selection } from './including-guests.ts';
 import { logOfPush, warningOfPushes } from './pushes.ts';
 import { dataRestoresOf } from '../revisions/data-restores.ts';
 import { deploymentDetails, summarizeRevisions } from '../../cluster/decide/rollback.ts';
+import { keepsAllVolumes } from '../../cluster/decide/locations/set-aside.ts';
 import { servicesToStart } from '../../cluster/decide/commands.ts';
 import { saveGeneratedFile } from '../git/last-generated-file.ts';
 
@@ -214,7 +215,9 @@ async function* down(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const services = body.services ?? [];
   const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
-  const anonymousVolumes = await protectedVolumesOf(context, projectName);
+  const areAllKept =
+    body.volumes === true && keepsAllVolumes(context.queries.view(), projectName, services);
+  const anonymousVolumes = await protectedVolumesOf(context, projectName, { areAllKept });
   if (body.dryRun !== true) await saveGeneratedFile(context, projectName);
   const removal = follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({

@@ -195,6 +195,22 @@ test('a stack stays one beside `compose run`, `kill` and `rm`, and `down -v` kee
   expect(await app.ok(`run --rm -v ${kept}:/kept busybox ls /kept`)).toBe('row');
 }, 120_000);
 
+test('a stack leaves a killed container without restarts stopped, and keeps its anonymous volume', async () => {
+  const app = checkout('once', {
+    'compose.yaml': `services: {job: {${idle}, volumes: [/own], deploy: {restart_policy: {condition: none}}}}`,
+  });
+  await app.ok('stack deploy -c compose.yaml --detach=false once');
+  await app.ok('exec once-job-1 touch /own/row');
+  const own = await app.ok('inspect -f {{range.Mounts}}{{.Name}}{{end}} once-job-1');
+  await app.ok('kill once-job-1');
+  expect(await app.ok('inspect -f {{.State.ExitCode}} once-job-1')).toBe('137');
+  await app.ok('compose down -v');
+  const kept = (await app.ok('volume ls -q --kept'))
+    .split('\n')
+    .find((one) => one.startsWith(own.slice(0, 12)));
+  expect(await app.ok(`run --rm -v ${kept}:/kept busybox ls /kept`)).toBe('row');
+}, 120_000);
+
 test('`service rollback` undoes the last change, and needs the former secret', async () => {
   const app = checkout('my', { key: 'text' });
   const shown = (format: string) => app.ok(`service inspect -f ${format} my`);

@@ -82,7 +82,7 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
   const dropped =
     renewAnonVolumes || removeOrphans
       ? await protectedVolumesOf(context, deployment.project.name, {
-          isImplicit: isGuarded(deployment),
+          areAllKept: isGuarded(deployment),
         })
       : [];
   lastCheck?.();

@@ -8,9 +8,10 @@ import {
 } from '../../../model/data/data-hold.ts';
 import { supports } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
+import { hasStackLabel, isOfStack } from '../../../model/services/service-kinds.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
-import { allOf, get, type View, volumesOfProject } from '../../state/view.ts';
+import { allOf, get, servicesOfProject, type View, volumesOfProject } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { standbyNamed, standbysOf } from '../standby/groups.ts';
 import { servicesUsing } from '../users.ts';
@@ -25,8 +26,8 @@ export type Dropping = {
   readonly projectName: string;
   /** Those to set aside. Only their nodes know them. */
   readonly anonymousVolumes?: readonly AnonymousVolume[];
-  /** Nobody has asked for the removal, as when a push lacks a service. All anonymous volumes are then kept. */
-  readonly isImplicit?: boolean;
+  /** Also those without a backup or a copy, as when a push lacks a service and nobody has asked for its removal. */
+  readonly areAllKept?: boolean;
 };
 
 /** Whether a volume is a plain directory, which its node can rename instead of deleting it. */
@@ -46,6 +47,15 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
     backupScheduleOf(view, name) !== undefined ||
     (applicationScheduleOf(view, projectName) !== undefined && !isVolumeLeftOut(view, volume)) ||
     standbyNamed(view, name)?.record.copy !== undefined
+  );
+}
+
+/** Whether `down -v` sets all volumes aside. Docker keeps those of a stack, and 0.7.0 has kept those of a service. */
+export function keepsAllVolumes(view: View, projectName: string, services: readonly string[]): boolean {
+  return (
+    services.length > 0 ||
+    servicesOfProject(view, projectName).some((one) => isOfStack(one.spec)) ||
+    volumesOfProject(view, projectName).some(hasStackLabel)
   );
 }
 
@@ -115,9 +125,9 @@ export function replacedAfterDown(
 }
 
 /** The slots of an application whose anonymous volumes are kept, for example for their backup schedule. */
-export function slotsToSetAside(view: View, { projectName, isImplicit = false }: Dropping): Location[] {
-  const isAllKept =
-    isImplicit ||
+export function slotsToSetAside(view: View, { projectName, areAllKept = false }: Dropping): Location[] {
+  const isEachKept =
+    areAllKept ||
     applicationScheduleOf(view, projectName) !== undefined ||
     isBeingRemoved(view, projectName);
   const copied = standbysOf(view).flatMap(({ record, group }) =>
@@ -126,7 +136,7 @@ export function slotsToSetAside(view: View, { projectName, isImplicit = false }:
   return locationsOf(view, projectName).filter(
     (one) =>
       one.kind === 'anonymous' &&
-      (isAllKept || copied.includes(slotOf(one))) &&
+      (isEachKept || copied.includes(slotOf(one))) &&
       supports(get(view, 'node', one.nodeId), 'keptVolumes'),
   );
 }
