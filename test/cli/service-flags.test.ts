@@ -110,3 +110,16 @@ test('removing from lists that a service does not have changes nothing', () => {
   const args = ['mount', 'env', 'label', 'dns', 'secret', 'host'].flatMap((one) => [`--${one}-rm`, 'x']);
   expect(read(bare, true, args)).toEqual(bare);
 });
+
+test.for([
+  ['53', 0],
+  ['53/udp', 0],
+  ['53/tcp', 1],
+  ['dns', 1],
+  ['published=8053', 1],
+  ['99999', 1],
+  ['', 1],
+] as const)('`--publish-rm %s` leaves %i of one UDP port', ([port, count]) => {
+  const ports = [{ target: 53, published: '8053', protocol: 'udp' }];
+  expect(read({ ...bare, ports }, true, ['--publish-rm', port]).ports).toHaveLength(count);
+});

@@ -5,7 +5,7 @@ import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
 import { longMount } from '../run/mount-flag.ts';
 import { networkOf } from '../run/network-flags.ts';
-import { fileOf, hostsOf, portsOf, ulimitsOf } from './read-flag.ts';
+import { fileOf, hostsOf, portsNamedBy, portsOf, ulimitsOf } from './read-flag.ts';
 import { deployOf } from './single-flags.ts';
 
 export type ListChange = (
@@ -98,9 +98,8 @@ export const listFlags: readonly ListFlag[] = [
       return { ports: [...ports.filter((one) => !texts.has(textOf(one))), ...added] };
     },
     remove: (values, { ports = [] }) => {
-      const textOf = ({ target, protocol = 'tcp' }: Port): string => `${target}/${protocol}`;
-      const gone = new Set(values.flatMap(portsOf).map(textOf));
-      return { ports: ports.filter((one) => !gone.has(textOf(one))) };
+      const gone = values.flatMap((one) => portsNamedBy(one, ports));
+      return { ports: ports.filter((one) => !gone.includes(one)) };
     },
   },
   files('secret', 'secrets'),

@@ -2,6 +2,7 @@ import type { Service } from '../../model/project.ts';
 import { textList } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import type { InspectedService } from '../service-names.ts';
+import { portsNamedBy } from './read-flag.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -44,5 +45,8 @@ export function withKeys(
       ),
     );
   }
+  for (const port of textList(options['publishRm']))
+    if (portsNamedBy(port, spec.ports ?? []).length === 0)
+      void context.err.write(`warning: the service has no target port ${port} to remove\n`);
   return next;
 }

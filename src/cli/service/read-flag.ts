@@ -1,3 +1,4 @@
+import { isAppError } from '../../base/app-error.ts';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import type { Parsed } from '../../base/parsed.ts';
 import { canonicalBytes, parseUlimit } from '../../base/units.ts';
@@ -54,6 +55,19 @@ export function portsOf(given: string): readonly Port[] {
       protocol: fields.get('protocol') ?? 'tcp',
     },
   ];
+}
+
+/** The ports that a value of `--publish-rm` means. A bare number prefers TCP, and a text that is no port means none. */
+export function portsNamedBy(given: string, ports: readonly Port[]): Port[] {
+  const textOf = ({ target, protocol = 'tcp' }: Port): string => `${target}/${protocol}`;
+  try {
+    const texts = portsOf(given).map(textOf);
+    const named = ports.filter((one) => texts.includes(textOf(one)));
+    return named.length > 0 ? named : ports.filter((one) => `${one.target}` === given);
+  } catch (error) {
+    if (isAppError(error, 'CLI_USAGE')) return [];
+    throw error;
+  }
 }
 
 /** `key`, or `source=key,target=/etc/key,uid=0,gid=0,mode=0400`. */
