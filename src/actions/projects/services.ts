@@ -11,7 +11,7 @@ import { derived } from '../../base/derived.ts';
 import { requireDeployable } from '../../manager/data-lock.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
-import { isJob, isOfStack } from '../../model/services/service-kinds.ts';
+import { isOfStack } from '../../model/services/service-kinds.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Port } from '../../model/project.ts';
@@ -83,8 +83,7 @@ export const serviceActions: readonly Action[] = [
         isAlone: body.isAlone === true,
         isForced,
       };
-      const goal = isJob(spec) ? 'healthy' : 'started';
-      return writeService(context, caller, { ...wanted, goal, resolveImage, logins });
+      return writeService(context, caller, { ...wanted, resolveImage, logins });
     },
   ),
   managerAction(recreateService, (context, { project: projectName, service: serviceName }, caller) => {
@@ -101,8 +100,7 @@ export const serviceActions: readonly Action[] = [
       isAlone: false,
       isForced: true,
     };
-    const goal = isJob(spec) ? 'healthy' : 'started';
-    return writeService(context, caller, { ...wanted, goal, resolveImage: 'changed', logins: [] });
+    return writeService(context, caller, { ...wanted, resolveImage: 'changed', logins: [] });
   }),
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {

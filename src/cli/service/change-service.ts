@@ -90,20 +90,8 @@ async function withChange(
   const client = await context.daemon();
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
-  const flagged = withFlags(spec, withKeys(options, { spec, known, context }), {
-    isUpdate: true,
-    context,
-  });
-  const { networks, ...unconnected } = flagged;
-  const losesNetworks = isEqual(networks, {}) && !isEqual(spec.networks, {});
-  if (losesNetworks && service.isAlone !== true)
-    void context.err.write(
-      'warning: the service has no network left, so nothing reaches it, not even through a published port; ' +
-        'to give it one, use --network-add\n',
-    );
   const changed: Service = {
-    // A service by itself returns to the network that it gets without `--network`.
-    ...(losesNetworks && service.isAlone === true ? unconnected : flagged),
+    ...withFlags(spec, withKeys(options, { spec, known, context }), { isUpdate: true, context }),
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };
@@ -260,16 +248,17 @@ async function change(
   call: (signal: AbortSignal) => AsyncIterable<ChangeEvent>,
   verb: 'up' | 'scale' = 'up',
 ): Promise<void> {
+  const progress = options['quiet'] === true || options['detach'] === true ? { progress: 'quiet' } : {};
+  const printer = progressPrinter(context, printModes(context, progress), verb);
   if (options['detach'] === true) {
     const watch = new AbortController();
     for await (const event of call(watch.signal)) {
+      if (event.kind === 'warning') printer.event(event);
       // The first other event comes once the change is stored.
-      if (event.kind !== 'warning' && !isPull(event)) break;
+      else if (!isPull(event)) break;
     }
     return watch.abort();
   }
-  const progress = options['quiet'] === true ? { progress: 'quiet' } : {};
-  const printer = progressPrinter(context, printModes(context, progress), verb);
   await runChange({ context, printer, call });
 }
 

@@ -9,6 +9,7 @@ import {
 } from '../../model/deployment.ts';
 import type { FormerVersion, ServiceObject, ServiceRefs } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
+import { isAlone } from '../../model/standalone.ts';
 import { loginsOf } from '../lower/logins.ts';
 import { isPartKey, pathOfPart } from '../lower/project-files.ts';
 import { intentOf } from './harms/intent.ts';
@@ -36,9 +37,13 @@ export function serviceUpdate(
   view: View,
   name: ServiceName & { readonly spec: Service; readonly isForced: boolean; readonly isNew?: boolean },
 ): Deployment & Pick<PreparedDeployment, 'logins'> {
-  const { projectName, serviceName, spec, isForced } = name;
+  const { projectName, serviceName, isForced } = name;
   const service = name.isNew === true ? newService : findService(view, name);
   const project = get(view, 'project', projectName);
+  const { networks: _, ...unconnected } = name.spec;
+  // A service by itself returns to the network that it gets without `--network`.
+  const isByItself = isAlone({ projectName, name: serviceName }, project);
+  const spec: Service = isByItself && losesLastNetwork(service, name.spec) ? unconnected : name.spec;
   const [revision] = revisionsOfProject(view, projectName);
   const others = servicesOfProject(view, projectName).filter((one) => one.desired !== 'removed');
   const networkNames = Object.keys(spec.network_mode === undefined ? (spec.networks ?? {}) : {});
@@ -82,6 +87,10 @@ export function serviceUpdate(
       scale: namesReplicas(spec) ? {} : { [serviceName]: service.replicas },
     },
   };
+}
+
+export function losesLastNetwork({ refs }: Pick<ServiceObject, 'refs'>, next: Service): boolean {
+  return isEqual(next.networks, {}) && !isEqual(refs.networks, {});
 }
 
 /**

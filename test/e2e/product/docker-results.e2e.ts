@@ -286,6 +286,40 @@ test('a service that loses the network which it was given still has its port', a
   await app.ok('network rm unnetted');
 }, 90_000);
 
+test.for([
+  ['cut', ''],
+  ['apart', ', networks: [back]'],
+])(
+  'the warning about the last network of %s has a command that brings it back',
+  { timeout: 90_000 },
+  async ([name, networks]) => {
+    const app = checkout(name, {
+      'compose.yaml': `services: {web: {${server(name)}, ports: ['18483:80']${networks}}}\nnetworks: {back: {}}`,
+    });
+    await app.ok(`stack deploy -c compose.yaml --detach=false ${name}`);
+    const output = await app.ok(
+      `service update -d --network-rm ${name}_${networks ? 'back' : 'default'} ${name}_web`,
+    );
+    await expect.poll(() => page('127.0.0.1:18483'), { timeout: 20_000 }).toBe('closed');
+    await app.ok(/again: flotilla (.*)/.exec(output)[1]);
+    await expect.poll(() => page('127.0.0.1:18483'), { timeout: 20_000 }).toBe(`${name}\n`);
+    await app.ok(`stack rm ${name}`);
+  },
+);
+
+test('`service update` fails for a version that crashes after a second', async () => {
+  const app = checkout('crashing', { 'notes.txt': '' });
+  await app.ok('service create --name crashing --stop-signal KILL busybox sleep 1d');
+  const { code, stderr } = await world.run([
+    'service',
+    'update',
+    '--args',
+    'sh -c "sleep 1; exit 3"',
+    'crashing',
+  ]);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('keeps exiting (3)')]);
+}, 90_000);
+
 test('a killed container of a stack returns with its version after a failed migration', async () => {
   const file = (command: string) => `services:
   migrate: {image: busybox, command: '${command}', deploy: {restart_policy: {condition: none}}}
