@@ -49,13 +49,15 @@ export async function isToBuild(
 ): Promise<boolean> {
   if (policy === 'build') return true;
   const mayPull = (service.image ?? '') !== '' && policy !== 'never';
-  const isHere = (await imageOnServer(image, access)) !== null;
-  const isPulled =
+  const isRenewed = mayPull && policy === 'always';
+  if (!isRenewed && (await imageOnServer(image, access)) !== null) return false;
+  if (
     mayPull &&
-    (policy === 'always' || !isHere) &&
-    (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access));
-  if (isHere || isPulled) return false;
+    (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access))
+  )
+    return false;
   if (mayBuild) return true;
+  if (isRenewed && (await imageOnServer(image, access)) !== null) return false;
   throw new AppError({
     code: 'CLI_IMAGE_MISSING',
     message: `the image ${image} is not on this machine, and --no-build prevents building it`,

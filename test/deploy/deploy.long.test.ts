@@ -278,7 +278,8 @@ describe('an image that can be built', () => {
       here,
       [],
     ],
-    ['is kept if its pull fails', {}, always, here, ['pull']],
+    ['is built again if its pull fails', {}, always, here, ['pull', 'build']],
+    ['is kept with --no-build if its pull fails', {}, { ...always, build: false }, here, ['pull']],
     [
       'is an error with --no-build if it is nowhere',
       {},

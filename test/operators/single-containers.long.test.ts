@@ -215,3 +215,18 @@ test('`create` starts nothing that a failed first deployment has left waiting', 
   await run('compose start');
   expect(running().map((one) => one.service)).toEqual(['web']);
 });
+
+test('`up -V web` keeps the anonymous volume of a dependency that it replaces', async () => {
+  const { write, release, run } = await scene();
+  const db = { image: 'web:latest', volumes: ['/data'] };
+  const web = { ...db, depends_on: ['db'] };
+  const volumeOf = (name: string) => run(`inspect -f {{range.Mounts}}{{.Name}}{{end}} app-${name}-1`);
+  release(1);
+  write({ db, web });
+  await run('compose up -d');
+  const before = [await volumeOf('db'), await volumeOf('web')];
+  write({ db: { ...db, environment: { A: 'b' } }, web });
+  await run('compose up -d -V web');
+  expect(await volumeOf('db')).toBe(before[0]);
+  expect(await volumeOf('web')).not.toBe(before[1]);
+});

@@ -355,11 +355,10 @@ function serviceChanges(
     hasLostOwner(view, existing, task) &&
     !staysDone(existing, task, waking) &&
     (redeploy === undefined || !isAlive(task));
-  const isForced =
-    tasks.some(isStranded) ||
-    ((options.forceRecreate || options.renewAnonVolumes) &&
-      (options.alwaysRecreateDeps || input.selection.named.includes(name))) ||
-    (options.alwaysRecreateDeps && !input.selection.named.includes(name));
+  const isAskedAnew = input.selection.named.includes(name)
+    ? options.forceRecreate || options.renewAnonVolumes
+    : options.alwaysRecreateDeps;
+  const isForced = isAskedAnew || tasks.some(isStranded);
   const places = isGlobal({ spec }) ? existing?.places : undefined;
   const isScaledByHand = versions?.[name]?.isScaledByHand ?? existing?.isScaledByHand;
   const composeHash =
@@ -392,7 +391,7 @@ function serviceChanges(
       options.noStart && (existing === undefined || isDown(view, existing)) ? 'stopped' : 'running',
     restartCount: existing?.restartCount ?? 0,
     stopGraceMs: options.stopGraceMs,
-    removeVolumes: options.renewAnonVolumes,
+    removeVolumes: options.renewAnonVolumes && isAskedAnew,
     forceCount: (existing?.forceCount ?? 0) + (isForced && !isKept && tasks.length > 0 ? 1 : 0),
     ...(existing?.addresses === undefined ? {} : { addresses: existing.addresses }),
     // An update that was paused by a failure starts again, and one that has spared slots is not complete.

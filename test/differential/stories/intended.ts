@@ -154,6 +154,22 @@ export const intended: readonly Intended[] = [
       / create|--no-start/.test(step) && /port \S+ is published by/.test(ours.stderr),
   },
   {
+    quote: '`up -V SERVICE` leaves the anonymous volumes of a changed dependency alone',
+    explains: ({ aspect, docker, service }, { step }) =>
+      aspect === 'data' &&
+      docker.includes('/anonymous=empty') &&
+      / -V \w+$/.test(step) &&
+      !step.endsWith(service.replace(/^[^_]+_/, ' ')),
+  },
+  {
+    quote: '`up --pull always` builds an image again if no registry has it',
+    explains: ({ aspect, service }, turn) => {
+      const { build, image, pull_policy } = definitionOf(turn, service);
+      const isBuilt = build !== undefined && (image !== undefined || pull_policy === 'build');
+      return turn.step.includes('--pull always') && isBuilt && aspect !== 'state';
+    },
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),

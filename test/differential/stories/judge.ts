@@ -101,8 +101,10 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     !turn.ours.stderr.includes('Aborting')
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
-  // A sound deployment has to work from any state.
+  // A sound deployment has to work from any state of its own project.
+  const hasRival = turn.earlier.includes('cd other') && /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
   const isRefused =
+    !hasRival &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
@@ -125,6 +127,8 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
 function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace }: Turn): boolean {
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // `restart` starts a container while the one whose network it shares is down.
+  if (docker.stderr.includes('namespace path: lstat')) return true;
   // Docker's dry run foresees no failure, and may wait for ever. The next step shows whether ours was right.
   if (step.includes('--dry-run')) return aspect === 'exit' && [0, timedOut].includes(docker.code);
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
