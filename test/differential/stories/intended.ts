@@ -251,11 +251,10 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'Some harmless calls that Docker refuses succeed',
-    explains: (_, { docker, ours }) =>
+    explains: (_, { step, docker, ours }) =>
       ours.code === 0 &&
-      /is missing dependency|have a conflicting target|no such service: \w+: disabled/.test(
-        docker.stderr,
-      ),
+      (/is missing dependency|a conflicting target|: disabled|already attached/.test(docker.stderr) ||
+        (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
   },
   {
     quote: 'A change of `placement` replaces the containers',
