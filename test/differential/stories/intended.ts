@@ -170,6 +170,22 @@ export const intended: readonly Intended[] = [
     },
   },
   {
+    quote: '`stack deploy --resolve-image never` uses the image that the node has.',
+    explains: ({ aspect, service }, turn) =>
+      /^(?:state|variables)$/.test(aspect) &&
+      definitionOf(turn, service).image === 'latest' &&
+      [...turn.earlier, turn.step].some((one) => one.includes('--resolve-image never')) &&
+      hasEdited(turn, /^tag /),
+  },
+  {
+    quote: 'With `start-first` and a port in host mode, the old container stops first.',
+    explains: ({ service }, turn) =>
+      isUntouched(turn.docker, service) &&
+      [/mode\W+host/, /start-first/].every((pattern) =>
+        [...turn.earlier, turn.step].some((one) => pattern.test(one)),
+      ),
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
@@ -253,7 +269,9 @@ export const intended: readonly Intended[] = [
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: (_, { step, docker, ours }) =>
       ours.code === 0 &&
-      (/is missing dependency|a conflicting target|: disabled|already attached/.test(docker.stderr) ||
+      (/is missing dependency|a conflicting target|: disabled|already attached|mode change/.test(
+        docker.stderr,
+      ) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
   },
   {

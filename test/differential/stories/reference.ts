@@ -84,13 +84,17 @@ async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
   const isLeaving = ({ Labels }: any): boolean =>
     'com.docker.swarm.task.id' in Labels &&
     !tasks.some((task) => task.ID === Labels['com.docker.swarm.task.id'] && isWanted(task));
-  const isSettled = ({ ID, Spec, UpdateStatus }: any): boolean => {
+  const isSettled = ({ ID, Spec, UpdateStatus, JobStatus }: any): boolean => {
     const own = tasks.filter((task) => task.ServiceID === ID);
     const isUpdated = (task: any): boolean =>
       isDeepStrictEqual({ ...task.Spec, Runtime: 'container' }, Spec.TaskTemplate) &&
       task.Status.State === 'running';
     const hasNoNode = ({ Status }: any): boolean =>
       Status.State === 'pending' && Status.Err !== undefined;
+    const hasRun = ({ JobIteration, Status }: any): boolean =>
+      JobIteration?.Index === JobStatus.JobIteration?.Index &&
+      /complete|failed|rejected/.test(Status.State);
+    if (JobStatus !== undefined && !own.some(hasRun)) return false;
     const wanted = own.filter(isWanted);
     // An update watches its last task for five more seconds, in which one that runs by now doesn't fail.
     const isUpdating = /^(?:updating|rollback_started)$/.test(UpdateStatus?.State);

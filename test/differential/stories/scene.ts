@@ -131,8 +131,10 @@ function settingsOf(pid: number, { Config, HostConfig }: any, service: any): Con
     cpus: HostConfig.NanoCpus || HostConfig.CpuQuota * 10_000,
     pids: HostConfig.PidsLimit,
     init: HostConfig.Init,
-    // The program doesn't answer on UDP, so the service is asked.
-    udp: service?.Spec.EndpointSpec?.Ports?.filter((one) => one.Protocol === 'udp').length,
+    // A port of Swarm belongs to the service, and the program doesn't answer on UDP.
+    published: service?.Spec.EndpointSpec?.Ports?.map((one) => `${one.PublishedPort}/${one.Protocol}`)
+      .sort()
+      .join(),
   };
   return Object.fromEntries(
     Object.entries(all).flatMap(([key, one]) => (one ? [[key, String(one)]] : [])),
