@@ -4,6 +4,7 @@ import {
   flag,
   integer,
   listOf,
+  mapOf,
   named,
   nullable,
   number,
@@ -66,6 +67,8 @@ const sourceRequest = object({
   otherFiles: optional(listOf(object({ path: text, text }))),
   mode: oneOf('check', 'plan', 'deploy'),
   baseRevision: optional(integer),
+  /** Only for a plan: the variables and profiles of a run, in place of those that the revision was given. */
+  run: optional(object({ variables: mapOf(text), profiles: listOf(text) })),
   /** For private images. The services keep them, as after `up`. */
   logins: optional(listOf(registryLogin)),
 });

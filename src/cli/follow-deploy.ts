@@ -6,6 +6,7 @@ import type { ProgressPrinter } from './print/progress.ts';
 import { refuse, warn } from './project-diagnostics.ts';
 import { isTyped } from './is-typed.ts';
 import { forShell } from './application/hints.ts';
+import { isNewWarning } from './warn-once.ts';
 
 export type Following = {
   readonly context: CliContext;
@@ -64,7 +65,8 @@ class DeployPrinter {
       case 'diagnostics':
         return warn(context, event);
       case 'warning':
-        await context.err.write(forShell(context, `warning: ${event.message}\n`));
+        if (isNewWarning(context, event.message))
+          await context.err.write(forShell(context, `warning: ${event.message}\n`));
         return event.question === undefined ? undefined : this.#ask(event.question);
       case 'generated':
         return context.err.write(`${event.text}\n`);

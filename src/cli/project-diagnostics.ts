@@ -7,6 +7,7 @@ import type { ReadContext } from '../deploy/read-project.ts';
 import { ExitWith } from './context.ts';
 import { asDockerSays } from './print/compose-words.ts';
 import { diagnosticLine } from './print/error.ts';
+import { isNewWarning } from './warn-once.ts';
 
 /** What is needed to print diagnostics. */
 export type DiagnosticsContext = ReadContext & {
@@ -17,8 +18,9 @@ export type DiagnosticsContext = ReadContext & {
 
 /** Prints warnings. */
 export async function warn(context: DiagnosticsContext, found: FileDiagnostics): Promise<void> {
-  if (found.diagnostics.length > 0)
-    context.err.write(await printed(context, found, { areWarningsBrief: true }));
+  const diagnostics = found.diagnostics.filter((one) => isNewWarning(context, diagnosticLine(one)));
+  if (diagnostics.length > 0)
+    context.err.write(await printed(context, { ...found, diagnostics }, { areWarningsBrief: true }));
 }
 
 /** Ends the command with an error. Prints the reasons of a ProjectError first, each with its position. */

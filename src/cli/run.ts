@@ -6,6 +6,7 @@ import { isCharacterDevice, writeNow } from '../os/output-fd.ts';
 import { plainText } from './print/plain-text.ts';
 import { errorLine, printError } from './print/error.ts';
 import { program } from './program.ts';
+import { isNewWarning } from './warn-once.ts';
 import { isInGroupOfParent } from './is-typed.ts';
 
 /**
@@ -73,10 +74,8 @@ function exitCodeOf(error: unknown): number {
 }
 
 function makeContext(out: Output, err: Output): CliContext {
-  const warned = new Set<string>();
   const warnOnce = (warning: string): void => {
-    if (!warned.has(warning)) err.write(`WARN ${plainText(warning)}\n`);
-    warned.add(warning);
+    if (isNewWarning({ err }, warning)) err.write(`WARN ${plainText(warning)}\n`);
   };
   const context: CliContext = {
     env: process.env,

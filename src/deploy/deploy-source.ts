@@ -106,6 +106,14 @@ function sourceOf({ files, otherFiles = [], revision, ...job }: EditorJob & JobA
   };
   if (revision === null) return { ...source, fileAt: (path) => textAt(texts, path) };
   const known = opened(revision);
+  if (job.run !== undefined && job.mode === 'plan') {
+    const { variables, profiles } = job.run;
+    const env = { ...variables, ...source.env, FLOTILLA_COMMIT: revision.commit };
+    return fromRevision(
+      { ...known, source: { ...known.source, given: {}, profiles } },
+      { ...source, env },
+    );
+  }
   // An earlier release has left the other files in the directory.
   const earlier = { ...known.source, workingDir: job.dir, files: {}, home: job.env['HOME'] };
   return fromRevision(revision.source === null ? { ...known, source: earlier } : known, source);

@@ -23,8 +23,6 @@ export type DeployEvent =
   | {
       readonly kind: 'warning';
       readonly message: string;
-      /** A run repeats it at its end, if the output of a build has buried it. */
-      readonly isForEnd?: boolean;
       readonly question?: string;
     }
   | BuildEvent

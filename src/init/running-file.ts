@@ -45,6 +45,13 @@ export function inputsLine({ start, port }: GuessInputs): string {
   return `# inputs: start=${start} port=${port}\n`;
 }
 
+const inputsAtEnd = /\n# inputs: start=(\w+) port=(\w+)\n$/;
+
+/** Removes that line, which changes with the sources although the file means the same. */
+export function withoutInputs(text: string): string {
+  return text.replace(inputsAtEnd, '\n');
+}
+
 /** Reads a compose file that any version has generated for a run. */
 export function readRunningFile(text: string): RunningFile {
   const services = writtenServices(text);
@@ -52,7 +59,7 @@ export function readRunningFile(text: string): RunningFile {
   const commanded = services.find((one) => 'command' in one);
   const dockerfile =
     textIn(recordIn(web, 'build') ?? {}, 'dockerfile_inline').replaceAll('$$', '$') || null;
-  const [, start, port] = /\n# inputs: start=(\w+) port=(\w+)\n$/.exec(text) ?? [];
+  const [, start, port] = inputsAtEnd.exec(text) ?? [];
   return {
     ...readDockerfile(dockerfile),
     port: Array.isArray(web['expose']) ? Number(web['expose'][0]) : null,

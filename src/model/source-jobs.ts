@@ -56,6 +56,9 @@ export type EditorJob = {
   readonly files: readonly (SourceFile & { readonly replaces?: string | undefined })[];
   readonly otherFiles?: readonly SourceFile[] | undefined;
   readonly baseRevision?: number | undefined;
+  readonly run?:
+    | { readonly variables: Readonly<Record<string, string>>; readonly profiles: readonly string[] }
+    | undefined;
   readonly logins?: readonly Login[] | undefined;
   readonly revision: StoredRevision | null;
   readonly variables: Variables;

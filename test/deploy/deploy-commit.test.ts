@@ -10,7 +10,7 @@ async function warningsOfPush(volume: object) {
 
 test('a push warns of a database on a tmpfs', async () => {
   expect(await warningsOfPush({ driver_opts: { type: 'tmpfs', device: 'tmpfs' } })).toMatchObject([
-    { message: expect.stringContaining('the database db is on a tmpfs'), isForEnd: true },
+    { message: expect.stringContaining('the database db is on a tmpfs') },
   ]);
 });
 

@@ -2,6 +2,7 @@ import { AppError } from '../../base/app-error.ts';
 import type { CliContext, Output } from '../context.ts';
 import { createProgressPrinter, type ProgressMode, type ProgressPrinter } from './progress.ts';
 import { forShell } from '../application/hints.ts';
+import { isNewWarning } from '../warn-once.ts';
 
 /** How to print, derived from flags, environment and terminal by the rules of Docker Compose. */
 export type PrintModes = {
@@ -73,9 +74,10 @@ export function progressPrinter(context: CliContext, modes: PrintModes, title: s
   });
   return {
     ...printer,
-    event: (event) =>
-      printer.event(
-        event.kind === 'warning' ? { ...event, message: forShell(context, event.message) } : event,
-      ),
+    event: (event) => {
+      if (event.kind !== 'warning') printer.event(event);
+      else if (modes.progress === 'json' || isNewWarning(context, event.message))
+        printer.event({ ...event, message: forShell(context, event.message) });
+    },
   };
 }

@@ -24,15 +24,17 @@ function hasChanges({ objects, services, jobs = [], sent = [] }: Plan): boolean 
   return objects.length + services.length + jobs.length > 0 || sent.some((one) => !one.isCopy);
 }
 
-export function planText(plan: Plan, flag: string = '--plan'): string {
+export function planText(
+  plan: Plan,
+  flag: string = '--plan',
+  none: string = 'Nothing would change.',
+): string {
   const running =
     plan.runningRevision === undefined
       ? []
       : [`The deployment of revision ${plan.runningRevision} is still running.`];
   if (!hasChanges(plan))
-    return running.length === 0
-      ? 'Nothing would change.\n'
-      : `${running.join()} These files add nothing to it.\n`;
+    return running.length === 0 ? `${none}\n` : `${running.join()} These files add nothing to it.\n`;
   const paragraphs = [
     running,
     [

@@ -1,7 +1,6 @@
 import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
-import { publicDatabase } from '../../model/data/public-database.ts';
 import type { Access } from '../access.ts';
 import { buildServices, noBuildFlags } from '../build/build-services.ts';
 import { deployLoaded } from '../deploy.ts';
@@ -37,11 +36,6 @@ export async function* checkCommit(
     note(error, 'services');
   }
   const { services } = loaded.deployment.project;
-  for (const [name, spec] of Object.entries(services)) {
-    const found = publicDatabase(name, { projectName: loaded.deployment.project.name, spec });
-    if (found !== null)
-      yield { kind: 'warning', message: `${found.cause}; ${found.fix}`, isForEnd: true };
-  }
   const builds = [loaded, ...(tested === null ? [] : [tested])].flatMap((of) =>
     Object.entries(of.deployment.project.services)
       .filter(

@@ -15,23 +15,22 @@ export async function* commitEvents(
 ): AsyncGenerator<CommitEvent, void, undefined> {
   const logins = givenLogins(job.logins);
   const asEvent = (line: string): CommitEvent => ({ kind: 'line', text: withoutDir(line, job.dir) });
-  const [recent, buried]: [CommitEvent[], CommitEvent[]] = [[], []];
+  // Warnings come at the end, where the output of a build can't bury them.
+  const warnings: CommitEvent[] = [];
   try {
     for await (const event of deployCommit(job, { client, logins, signal })) {
-      if (event.kind === 'warning' && event.isForEnd === true)
-        recent.push(...linesOf(event).map(asEvent));
-      if (event.kind === 'building') buried.push(...recent.splice(0));
+      if (event.kind === 'warning') warnings.push(...linesOf(event).map(asEvent));
+      else yield* linesOf(event).map(asEvent);
       if (event.kind === 'bases') yield event;
-      yield* linesOf(event).map(asEvent);
       if (event.kind === 'generated') yield { kind: 'generated' };
       if (event.kind === 'build-progress' && event.event.kind === 'built')
         yield { kind: 'built', image: event.event.image };
     }
-    yield* buried;
+    yield* warnings;
     yield { kind: 'deployed' };
   } catch (error) {
     if (error === signal.reason) return;
-    yield* buried;
+    yield* warnings;
     yield* placeLines(error).map(asEvent);
     throw error;
   }

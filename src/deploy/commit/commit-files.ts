@@ -89,7 +89,6 @@ async function* findFiles(
         message:
           `a generated file replaces ${running}, without the data of its volumes, which stay on the server; ` +
           `to return to it: ${given.suggest(`--file ${shellWord(running)}`)}`,
-        isForEnd: true,
       };
     return yield* generating;
   }

@@ -2,7 +2,6 @@ import { listRevisions } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { parentInName } from '../../model/confine/names.ts';
-import { databasesInMemory } from '../../model/data/database-server.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { generatedName } from '../../model/generated-keys.ts';
 import type { CommitJob } from '../../model/git.ts';
@@ -20,12 +19,9 @@ import { withComposeFile } from './commit-files.ts';
 import { withIsolatedOverride } from './isolated-override.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
-import { namesIn } from '../../os/compose-host.ts';
-import { overrideNames } from '../../spec/discover.ts';
 import { checkCommit } from './check-commit.ts';
-import { summaryOf } from '../summary.ts';
 import { generatedChoices, isFailedBuildStep, ownerAdvice } from './failure-advice.ts';
-import { droppedInputs } from './dropped-inputs.ts';
+import { describeProject } from './describe-project.ts';
 import { pullServiceImages } from './newer-images.ts';
 
 /**
@@ -58,7 +54,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const source = yield* withComposeFile(checkout, { ...job, top, owner: parent ?? projectName, client });
   const owner = parent === null ? projectName : `${parent} --for previews`;
   const loaded = yield* loadCheckout(source, [], { owner, client });
-  yield* describeFiles(job, loaded, parent ?? projectName);
+  yield* describeProject({ ...job, owner: parent ?? projectName }, loaded, client);
   for (const name of job.formerTests ?? [])
     yield {
       kind: 'note',
@@ -109,7 +105,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     await candidates.remove();
     if (isGenerated(loaded) && isFailedBuildStep(error))
       for (const message of generatedChoices(loaded.deployment.project))
-        yield { kind: 'warning', message, isForEnd: true };
+        yield { kind: 'warning', message };
     else if (isFailedBuildStep(error)) yield* offerGeneratedFile(job, access);
     throw access.signal?.aborted === true ? access.signal.reason : error;
   }
@@ -129,7 +125,6 @@ async function* offerGeneratedFile(
   yield {
     kind: 'warning',
     message: `if the repository's compose file is outdated, generate one: ${command}`,
-    isForEnd: true,
   };
 }
 
@@ -170,42 +165,6 @@ async function* loadCheckout(
       return fact?.kind === 'dotenv-missing' ? `store its variables: ${set} --env-file FILE` : hint;
     });
   }
-}
-
-/** `owner`: the application that has the settings of the repository. A preview has none of its own. */
-async function* describeFiles(job: CommitJob, loaded: LoadedProject, owner: string): Reporting {
-  const { deployment } = loaded;
-  const suggest = (flags: string): string => optionCommand({ owner, isUpload: job.isUpload }, flags);
-  const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
-  for (const text of summaryOf(deployment.project, files)) yield { kind: 'note', text };
-  for (const name of databasesInMemory(deployment.project))
-    yield {
-      kind: 'warning',
-      message:
-        `the database ${name} is on a tmpfs, so a restart empties it, and backups lack it; ` +
-        'give it a plain volume',
-      isForEnd: true,
-    };
-  for (const message of droppedInputs(job, loaded)) yield { kind: 'warning', message, isForEnd: true };
-  if (job.override !== undefined)
-    yield {
-      kind: 'note',
-      text: `The stored override file is merged last. To see it: flotilla override show ${owner}`,
-    };
-  const names = namesIn(job.dir);
-  const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
-  if (override === undefined) return;
-  const update = suggest(`--file ${files[0]}`);
-  if (!files.includes(override))
-    yield {
-      kind: 'note',
-      text: `${override} is left out. To deploy it, too: ${update} --file ${override}`,
-    };
-  else if (!job.skipsOverride)
-    yield {
-      kind: 'warning',
-      message: `${override} is deployed, although it is usually meant for laptops; to leave it out: ${update}`,
-    };
 }
 
 const containerFailures = [
@@ -253,7 +212,7 @@ async function* rollOut(
       ...(isGenerated(loaded) ? generatedChoices(loaded.deployment.project) : []),
       ...(await ownerAdvice(loaded, access)),
     ];
-    for (const message of advice) yield { kind: 'warning', message, isForEnd: true };
+    for (const message of advice) yield { kind: 'warning', message };
     throw error;
   }
 }

@@ -4,8 +4,13 @@ import { isLoaderVariable } from '../../model/run-inputs.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { variableHint } from '../variable-hint.ts';
 
+export type GivenInputs = Pick<
+  CommitJob,
+  'projectName' | 'variables' | 'testVariables' | 'formerVariables' | 'included' | 'inputs' | 'isUpload'
+>;
+
 /** Names what a run was given, or what the running version had, and what now reaches no service. */
-export function droppedInputs(job: CommitJob, loaded: LoadedProject): string[] {
+export function droppedInputs(job: GivenInputs, loaded: LoadedProject): string[] {
   const { found, environment } = loaded;
   const { projectName, variables, testVariables, formerVariables = {}, included = [] } = job;
   const given = Object.keys(job.inputs?.variables ?? {});

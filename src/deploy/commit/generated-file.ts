@@ -15,7 +15,12 @@ import {
   variablesReadIn,
 } from '../../init/recipe.ts';
 import { assumedInputs } from '../../init/kept-guesses.ts';
-import { changedInputs, readRunningFile, type RunningFile } from '../../init/running-file.ts';
+import {
+  changedInputs,
+  readRunningFile,
+  type RunningFile,
+  withoutInputs,
+} from '../../init/running-file.ts';
 import { indented } from '../../init/template.ts';
 import { isNoFile, wantedDatabases } from '../../model/app-options.ts';
 import { generatedName } from '../../model/generated-keys.ts';
@@ -61,7 +66,8 @@ export async function* withGeneratedFile(
     variables: [...stored, ...variablesIn(source.override ?? '')],
     mounted: mountedIn(source.override ?? ''),
   };
-  const running = await runningFile(last, options);
+  const former = decodeSaved(bytesFromBase64(last.ownFile ?? last.parentFile ?? ''));
+  const running = former === '' ? undefined : await runningFile(former, last, options);
   const { title, compose, notes, warnings, port, workDir } = generated(top, {
     ...options,
     running,
@@ -77,20 +83,22 @@ export async function* withGeneratedFile(
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     indented(compose, '    '),
-    ...(writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
+    ...(source.origin !== 'push' ||
+    writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
       ? []
       : [
-          `To give it a domain: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,
+          `To give it a domain, an admin can run: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,
         ]),
   ];
-  for (const text of lines) yield { kind: 'note', text };
+  if (withoutInputs(compose) !== withoutInputs(former))
+    for (const text of lines) yield { kind: 'note', text };
   const known = [
     ...options.variables,
     ...variablesIn(compose),
     ...wantedDatabases(given).map(({ kind, variable }) => variable ?? databaseNames[kind].variable),
   ];
   for (const message of [...warnings, ...dotenvWarnings(top, known, given)])
-    yield { kind: 'warning', message, isForEnd: true };
+    yield { kind: 'warning', message };
   const texts = new Map([[`${source.cwd}/${generatedName}`, compose]]);
   return {
     source: { ...source, file: [generatedName], fileAt: (path) => textAt(texts, path) },
@@ -113,10 +121,8 @@ function generated(top: Folder, options: GenerateOptions): Generated {
 }
 
 /** The file whose guesses the run keeps. A new preview begins with those of its parent. */
-async function runningFile(last: LastFiles, options: RunOptions): Promise<RunningFile | undefined> {
-  const content = last.ownFile ?? last.parentFile;
-  if (content === undefined) return undefined;
-  const running = readRunningFile(decodeSaved(bytesFromBase64(content)));
+async function runningFile(text: string, last: LastFiles, options: RunOptions): Promise<RunningFile> {
+  const running = readRunningFile(text);
   if (running.inputs !== null) return running;
   const complete = recipeOptions(options.top, { ...options, running });
   if (last.ownFile !== undefined)

@@ -1,8 +1,11 @@
+import type { SourceEvent } from '../../api/sources.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { ErrorFact } from '../../base/error-fact.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { DeployEvent } from '../events.ts';
+
+type SourceDiagnostic = Extract<SourceEvent, { kind: 'diagnostics' }>['diagnostics'][number];
 
 /** An event as lines of a log. */
 export function linesOf(event: DeployEvent): readonly string[] {
@@ -64,15 +67,20 @@ export function withoutDir(text: string, dir: string): string {
   return text.replace(/^(?! {2}hint: ).*$/gm, (line) => line.replaceAll(`${dir}/`, ''));
 }
 
-function changeLines(event: ChangeEvent): readonly string[] {
+/** A later line reports the result of these steps. */
+const passingSteps = /^(?:Creating|Recreated?|Running|Starting|Waiting|Stopping|Removing)$/;
+
+export function changeLines(event: ChangeEvent): readonly string[] {
   if (event.kind === 'warning') return [`warning: ${event.message}`];
   if (event.kind === 'done' || event.parentId !== undefined) return [];
+  if (passingSteps.test(event.text) && event.details === undefined) return [];
   // Each count of bytes would repeat the same line.
   if (event.status === 'working' && event.currentBytes !== undefined) return [];
   return [`${event.id} ${event.text} ${event.details ?? ''}`.trimEnd()];
 }
 
-function diagnosticText({ file, line, column, severity, code, message, hint }: Diagnostic): string {
+export function diagnosticText(found: SourceDiagnostic): string {
+  const { file, line, column, severity, code, message, hint } = found;
   const place = file === undefined ? '' : `${file}${line === 0 ? '' : `:${line}:${column}`}: `;
   return `${place}${severity} ${code}: ${message}${hint === undefined ? '' : `\n  hint: ${hint}`}`;
 }

@@ -62,7 +62,7 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
       ? dotenvWarnings(top, variables, options)
       : []),
   ];
-  for (const message of warnings) yield { kind: 'warning', message, isForEnd: true };
+  for (const message of warnings) yield { kind: 'warning', message };
   return { source };
 }
 

@@ -101,7 +101,6 @@ async function* newDatabases(
         message:
           `--with ${kind} replaces another value of ${variable}; ` +
           `to use that again: flotilla database rm ${kind} -p ${options.owner}`,
-        isForEnd: true,
       };
   }
   return additions;

@@ -1,5 +1,6 @@
 import { relative, resolve } from 'node:path';
 import { AppError } from '../../../base/app-error.ts';
+import { isDeployer } from '../../../deploy/other-nodes.ts';
 import { readCheckout } from '../../../deploy/upload/read-checkout.ts';
 import type { UploadOrder } from '../../../deploy/upload/send-upload.ts';
 import { isNoFile, mergedAppOptions } from '../../../model/app-options.ts';
@@ -25,6 +26,7 @@ import { checkName } from '../../application/check-name.ts';
 import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
 import { checkPart } from '../../application/check-part.ts';
 import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
+import { orNull } from '../../application/or-null.ts';
 import { otherTargetNotes } from '../../application/other-target.ts';
 import { note } from '../../remote/announce.ts';
 import { acceptIncluded, checkIncluded, includedPaths } from './included-paths.ts';
@@ -72,6 +74,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     profiles: listed('profile'),
     inputs: runInputsOf(parsed, context),
   };
+  const isDryRun = options['dryRun'] === true;
   const named = listed('file');
   const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
   const checkout = await targetOf(context, options, isGenerating ? [] : named);
@@ -110,7 +113,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   await checkPart(context);
   await checkName(context, checkout, { code, known });
   const origin = await checkOrigin(context, checkout, { ...known, nextDir: code.options.dir });
-  await noteOptions(context, project, code);
+  await noteOptions(context, project, { ...code, isDryRun });
   checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
@@ -119,7 +122,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   for (const text of warnings)
     await context.err.write(`warning: ${plainLine(forShell(context, text))}\n`);
   const envFiles = textList(options['envFile']);
-  if (options['dryRun'] === true)
+  if (isDryRun)
     return (await import('./dry-run.ts')).printDryRun(context, checkout, { ...order, envFiles });
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
   if (included !== undefined) acceptIncluded(context, checkout, included);
@@ -137,6 +140,13 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   });
   if (origin !== null) await rememberOrigin(context, project, origin);
   await context.out.write(forShell(context, successText(project, end)));
+  if (end.urls.length + end.ports.length === 0) {
+    const who =
+      (await isDeployer(await context.daemon()).catch(orNull)) === true ? ', ask an admin to run' : '';
+    await context.out.write(
+      forShell(context, `To give it an address${who}: flotilla domain add DOMAIN -p ${project}\n`),
+    );
+  }
   if (end.isFirst === true) await showLastLines(context, project);
   if (machine === undefined)
     for (const line of [`${project} runs on this machine`, ...otherTargets]) note(context, line);
@@ -185,7 +195,6 @@ function successText(project: string, { revision, urls, ports, host, run }: RunE
   return [
     `Deployed ${project}${revision === undefined ? '' : ` as revision ${revision}`}${caveat}`,
     ...addresses.map((one) => `  ${one}`),
-    ...(addresses.length > 0 ? [] : [`To give it an address: flotilla domain add DOMAIN -p ${project}`]),
   ]
     .map((line) => `${plainLine(line)}\n`)
     .join('');

@@ -1,20 +1,17 @@
 import { relative } from 'node:path';
-import { deploySource, readSource } from '../../../api/sources.ts';
-import type { KnownCode } from '../../../api/uploads.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { readRevision } from '../../../api/revisions.ts';
+import { deploySource, readSource, type SourceRequest } from '../../../api/sources.ts';
 import { isAppError } from '../../../base/app-error.ts';
 import { bytesSize, counted } from '../../../base/units.ts';
-import type { Upload } from '../../../deploy/upload/read-checkout.ts';
+import { changeLines, diagnosticText, linesOf, withoutDir } from '../../../deploy/commit/log-lines.ts';
 import { totalBytesOf } from '../../../model/uploads.ts';
 import type { Target } from '../../application/application.ts';
-import type { ComposeFile } from '../../application/check-name.ts';
-import { runLineForShell } from '../../application/hints.ts';
 import type { CliContext } from '../../context.ts';
-import { plainLine } from '../../print/plain-text.ts';
 import { planText } from '../../print/plan.ts';
 import { readDotenvFiles } from '../env/dotenv-files.ts';
-import { chosenFiles } from './chosen-files.ts';
-import { inputLines } from './run-inputs.ts';
-import type { RunInputs } from '../../../model/run-inputs.ts';
+import { type DryLoaded, type DryOrder, loadAsRun } from './dry-load.ts';
+import { runLinePrinter } from './run-lines.ts';
 
 const sourceTexts = {
   option: 'from the command line',
@@ -28,68 +25,96 @@ const sourceTexts = {
 export async function printDryRun(
   context: CliContext,
   target: Target,
-  {
-    upload,
-    code,
-    envFiles,
-    inputs,
-  }: {
-    readonly inputs: RunInputs | undefined;
-    readonly upload: Upload;
-    readonly code: KnownCode;
-    readonly envFiles: readonly string[];
-  },
+  given: Pick<DryOrder, 'upload' | 'code' | 'inputs'> & { readonly envFiles: readonly string[] },
 ): Promise<void> {
   const { name, nameSource, server, directory } = target;
-  const entries = upload.groups.flatMap((one) => one.entries);
-  const variables = Object.keys(readDotenvFiles(envFiles, context));
-  const chosen = await chosenFiles(await context.daemon(), target, { upload, code, variables });
+  const client = await context.daemon();
+  const { revision } = await client.call(readRevision, { project: name });
+  const variables = readDotenvFiles(given.envFiles, context);
+  const order = { ...given, variables, running: revision?.source ?? undefined };
+  const entries = order.upload.groups.flatMap((one) => one.entries);
   const lines = [
     `Server:      ${server.name ?? 'this machine'} (${sourceTexts[server.source]})`,
     `Application: ${name} (${sourceTexts[nameSource]})`,
     `Directory:   ${directory}`,
-    ...(variables.length === 0 ? [] : [`Would store the variables ${variables.join(', ')}`]),
-    ...inputLines(inputs),
+    ...Object.keys(variables).map((one) => `Would store the variable ${one}`),
+    ...Object.keys(order.inputs?.variables ?? {}).map(
+      (one) => `Would give this version the variable ${one}`,
+    ),
     `Would send ${counted(entries.length, 'file')} (${bytesSize(totalBytesOf(entries))}), ` +
       `except those that the server has:`,
     ...entries.map((one) => `  ${one.name}`).sort(),
-    ...chosen.lines.map((line) => runLineForShell(context, line)),
-    ...(await planLines(context, target, chosen.files)),
-    'This was a dry run, so nothing was stored.',
   ];
-  await context.out.write(lines.map((line) => `${plainLine(line)}\n`).join(''));
+  const loading = loadAsRun(client, target, order);
+  let step = await loading.next();
+  for (; step.done !== true; step = await loading.next())
+    lines.push(...linesOf(step.value).map((line) => withoutDir(line, directory)));
+  lines.push(...(await planLines(context, target, { ...order, ...step.value })));
+  const print = runLinePrinter(context);
+  for (const line of lines.flatMap((one) => one.split('\n'))) await print(line);
+  await print('This was a dry run, so nothing was stored.');
 }
 
 /** Has the server plan the checkout's compose files in place of those that run. */
 async function planLines(
   context: CliContext,
-  target: Target,
-  own: readonly ComposeFile[],
+  { name: project, directory }: Target,
+  order: DryOrder & DryLoaded,
 ): Promise<string[]> {
-  const { name: project, directory } = target;
   const client = await context.daemon();
   const running = await client.call(readSource, { project });
   if (running.revision === 0)
     return [`${project} is not deployed, so all of its services would be new.`];
-  const names = own.map((one) => relative(directory, one.path));
-  if (own.length !== running.files.length)
-    return [
-      `There is no plan, because ${project} runs from other compose files than ${names.join(', ')}.`,
-    ];
-  const files = running.files.map(({ path }, index) => ({ path, text: own[index]?.text ?? '' }));
-  const heading =
-    `The plan for ${names.join(', ')}, ` +
-    'if images, variables, the override file and other files stay as they are:';
-  let [plan, findings] = ['', [] as string[]];
+  const names = order.files.map((one) => relative(directory, one.path)).join(', ');
+  if (order.files.length !== running.files.length)
+    return [`There is no plan, because ${project} runs from other compose files than ${names}.`];
+  const files = running.files.map(({ path }, index) => ({ path, text: order.files[index]?.text ?? '' }));
+  const body = { files, mode: 'plan', ...choicesOf(order) } as const;
+  const findings = new Set<string>();
+  let plan = '';
   try {
-    for await (const event of client.events(deploySource, { project, body: { files, mode: 'plan' } }))
-      if (event.kind === 'plan') plan = planText(event.plan, '--dry-run');
-      else if (event.kind === 'diagnostics')
-        findings = event.diagnostics.map((one) => `${one.severity}: ${one.message}`);
+    for await (const event of client.events(deploySource, { project, body }))
+      if (event.kind === 'plan') plan = planText(event.plan, '--dry-run', 'These files change nothing.');
+      else
+        for (const line of event.kind === 'change'
+          ? changeLines(event.event)
+          : event.diagnostics.map(diagnosticText))
+          findings.add(withoutDir(line, running.workingDir ?? directory));
   } catch (error) {
     if (!isAppError(error) || error.code === 'CLI_REMOTE') throw error;
-    // The cause may be a new file or variable, which only the real deployment has.
-    plan = `It can't be made: ${error.message}`;
+    // The cause may be a new file, which only the real deployment has.
+    plan = `It can't be made: ${error.reasons.length > 0 ? 'see the errors above' : error.message}`;
   }
-  return [heading, ...[...findings, ...plan.trimEnd().split('\n')].map((line) => `  ${line}`)];
+  return [
+    ...findings,
+    `The plan for ${names}:`,
+    ...plan
+      .trimEnd()
+      .split('\n')
+      .map((line) => `  ${line}`),
+    `The plan can't know ${unknownsOf(order).join(', or ')}.`,
+  ];
+}
+
+/** The variables and profiles of the run. They are left out if the revision has the same, as an older server needs. */
+function choicesOf({
+  inputs,
+  code: { profiles },
+  variables: stored,
+  running,
+}: DryOrder): Pick<SourceRequest, 'run'> {
+  const { FLOTILLA_COMMIT: _, ...former } = running?.given ?? {};
+  const run = { variables: { ...stored, ...inputs?.variables }, profiles };
+  return isDeepStrictEqual(run, { variables: former, profiles: running?.profiles ?? [] }) ? {} : { run };
+}
+
+function unknownsOf({ built, inputs, variables, code }: DryOrder & DryLoaded): string[] {
+  const { databases = [], volumes = [] } = code.options ?? {};
+  return [
+    ...(built.length > 0 ? [`whether the build gives ${built.join(', ')} a new image`] : []),
+    ...(inputs?.pull === true ? ['which newer images --pull finds'] : []),
+    ...(Object.keys(variables).length > 0 ? ['what the new variables change through `env_file`'] : []),
+    ...(databases.length + volumes.length > 0 ? ['what --with and --volume add'] : []),
+    'what has changed in other files',
+  ];
 }

@@ -8,7 +8,7 @@ import { realRandom } from '../../../os/real-random.ts';
 import { type CliContext, ExitWith } from '../../context.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { reportCancelled } from '../git/run-end.ts';
-import { runLineForShell } from '../../application/hints.ts';
+import { runLinePrinter } from './run-lines.ts';
 
 /** `host`: the server, as this machine reaches it. */
 export type RunEnd = Extract<UploadEvent, { kind: 'ended' }> & { readonly host: string };
@@ -47,14 +47,14 @@ async function follow(
   order: UploadOrder,
   { signal, onQueued }: { readonly signal: AbortSignal; readonly onQueued: () => Promise<void> },
 ): Promise<RunEnd> {
+  const print = runLinePrinter(context);
   let run: number | undefined;
   for (let failures = 0; ; failures += 1)
     try {
       const client = await context.daemon();
       for await (const event of sendUpload(order, { client, signal })) {
         if (event.kind === 'ended') return { ...event, host: client.remoteHost ?? 'localhost' };
-        if (event.kind === 'line')
-          await context.out.write(`${plainLine(runLineForShell(context, event.text))}\n`);
+        if (event.kind === 'line') await print(event.text);
         else if (run === undefined) {
           run = event.run;
           await onQueued();

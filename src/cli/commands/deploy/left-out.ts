@@ -10,6 +10,7 @@ import { hasRealFiles, isOfProject, mountsOf } from '../../../deploy/mounts/proj
 import type { Upload } from '../../../deploy/upload/read-checkout.ts';
 import { sourcesOf } from '../../../model/data/mount-kinds.ts';
 import { placeholders } from '../../../model/data/sent-files.ts';
+import type { Variables } from '../../../model/revisions/variables.ts';
 import { isLoaderVariable, type RunInputs } from '../../../model/run-inputs.ts';
 import { entriesIn } from '../../../os/compose-host.ts';
 import { ignoresAny } from '../../../os/paths/checkout-files.ts';
@@ -50,13 +51,7 @@ export async function findLeftOut(
     file: files.map((one) => one.path),
     profile: code.profiles,
     env: { ...context.env, ...inputs?.variables },
-    // A required secret needs some value.
-    variables: Object.fromEntries(
-      Object.entries(stored).map(([name, one]) => [
-        name,
-        { value: one.isSecret === true ? '1' : one.value },
-      ]),
-    ),
+    variables: withStandIns(stored),
   };
   const { loadGenerating } = await import('../../../deploy/revisions/generated-variables.ts');
   // The run reports the errors of the files.
@@ -84,6 +79,16 @@ export async function findLeftOut(
       `these ignored directories are mounted, but not sent: ${firstOf(paths)}. To send one: flotilla deploy ${flags}`,
     );
   return { warnings, ignoredMounts: await ignoredMountsOf(context, loaded, { upload, code }) };
+}
+
+/** The server lists secrets without their values, but a required variable needs some value. */
+export function withStandIns(stored: Variables): Variables {
+  return Object.fromEntries(
+    Object.entries(stored).map(([name, one]) => [
+      name,
+      one.isSecret === true ? { ...one, value: '1' } : one,
+    ]),
+  );
 }
 
 /** Lists the read-only mounts without sent files, if Git ignores one of the files that they run with. */

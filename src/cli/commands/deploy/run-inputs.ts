@@ -20,12 +20,3 @@ export function runInputsOf({ options }: Parsed, { env }: CliContext): RunInputs
   if (problem !== null) throw usage(problem);
   return Object.keys(inputs).length === 0 ? undefined : inputs;
 }
-
-/** What a dry run says about the inputs. */
-export function inputLines({ variables = {}, pull, noCache }: RunInputs = {}): string[] {
-  return [
-    ...Object.keys(variables).map((name) => `Would give this version the variable ${name}`),
-    ...(pull === true ? ['Would pull newer images and base images, except for added databases'] : []),
-    ...(noCache === true ? ['Would build without the cache'] : []),
-  ];
-}

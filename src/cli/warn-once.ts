@@ -1,0 +1,9 @@
+import { derived } from '../base/derived.ts';
+
+const printedBy = derived((_err: object) => new Set<string>());
+
+/** Whether the command has yet to print this warning. It then counts as printed. */
+export function isNewWarning({ err }: { readonly err: object }, warning: string): boolean {
+  const printed = printedBy(err);
+  return !printed.has(warning) && printed.add(warning).has(warning);
+}
