@@ -32,5 +32,5 @@ elif pid=$(daemon_pid); then
 fi
 restart_users_daemons
 # `flotilla setup` has added its user to the group.
-[ "$1" != first ] || id -nG "${SUDO_USER:-}" 2>/dev/null | grep -qw flotilla ||
+[ "$1" != first ] || [ "${SUDO_USER:-root}" = root ] || id -nG "$SUDO_USER" 2>/dev/null | grep -qw flotilla ||
   echo 'To use Flotilla without sudo, which is equivalent to root: sudo usermod -aG flotilla $USER, then log in again.'

@@ -33,6 +33,8 @@ join_with() {
 check_with() {
   "$1" info >/dev/null || true
   report=$("$1" doctor) && status=0 || status=$?
+  # One server needs no WireGuard, and the second line of that check is its fix.
+  [ ! -s "$here/NODE_SETUP" ] || report=$(printf '%s\n' "$report" | sed '/^! WireGuard/{N;d;}')
   printf '%s\n' "$report" | grep -v '^✔' || true
   return $status
 }

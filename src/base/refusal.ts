@@ -43,6 +43,6 @@ export function problemAt(path: string, error: unknown): Diagnostic {
   };
 }
 
-function lineOf(one: Diagnostic): string {
-  return `  ${one.code} ${one.path === undefined ? '' : `${one.path}: `}${one.message}`;
+function lineOf({ code, message }: Diagnostic): string {
+  return `  ${code} ${message}`;
 }

@@ -116,7 +116,11 @@ export async function* loadProject(
   );
   const diagnostics = [...found.diagnostics, ...loaded.diagnostics];
   if (loaded.kind === 'failed' || hasError(diagnostics)) throw invalidProject(diagnostics, reader);
-  if (diagnostics.length > 0) yield { kind: 'diagnostics', ...withSources(diagnostics, reader) };
+  // A revision's own deployment has had the warnings about the text of its files.
+  const news = diagnostics.filter(
+    (one) => source.isOfRevision !== true || one.file === overridePath || one.fact !== undefined,
+  );
+  if (news.length > 0) yield { kind: 'diagnostics', ...withSources(news, reader) };
   const inFiles = withoutServices(
     withSharedSettings(loaded.project),
     source.leftOut?.filter((one) => !named.includes(one)),

@@ -17,3 +17,10 @@ test('a push warns of a database on a tmpfs', async () => {
 test("a push doesn't warn of a database on a plain volume", async () => {
   expect(await warningsOfPush({})).toEqual([]);
 });
+
+test('a later push does not repeat the warning about the tmpfs', async () => {
+  const db = { image: 'postgres', tmpfs: ['/var/lib/postgresql/data'] };
+  const [{ push }, dir] = [rig(), directory({ 'compose.yaml': compose({}, { services: { db } }) })];
+  const warnings = async () => (await push(dir)).filter((one) => one.kind === 'warning').length;
+  expect([await warnings(), await warnings()]).toEqual([1, 0]);
+});

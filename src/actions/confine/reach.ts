@@ -20,6 +20,8 @@ import { dataOf } from '../../cluster/decide/data.ts';
 /** `isBuiltByOther`: the permit is for the name of another application's image, which could no longer be deployed. */
 export type Lacking = Permit & {
   readonly isBuiltByOther?: boolean;
+  /** For a volume: another application has made it. */
+  readonly isOfOther?: boolean;
   /** For a path in the project: the application's own directory, outside of which its data lies. */
   readonly outsideOf?: string | undefined;
 };

@@ -11,7 +11,8 @@ const ownImageName = '${COMPOSE_PROJECT_NAME}-app';
 export function refuseMissing(projectName: string, missing: readonly Missing[]): void {
   const distinct = new Map(missing.map((one) => [`${one.path} ${permitText(one)}`, one]));
   const reasons = [...distinct.values()].map((one): Diagnostic => {
-    const { code, message, hint = '', fact } = notPermitted(projectName, one, one.path);
+    const subject = one.path.replace(/^(\w+)s\.([^.[]+).*/, '$1 $2');
+    const { code, message, hint = '', fact } = notPermitted(projectName, one, subject);
     return { severity: 'error', code, message, hint, fact, line: 0, column: 0, path: one.path };
   });
   if (reasons.length === 0) return;
@@ -22,9 +23,7 @@ export function refuseMissing(projectName: string, missing: readonly Missing[]):
       ...reasons[last],
       hint: `${reasons[last].hint}\n  to give all ${permits.length} permits: ${permitCommand(projectName, permits)}`,
     };
-  // Each message names its path already, so a list of them doesn't repeat it.
-  const listed = last === 0 ? reasons : reasons.map(({ path: _path, ...rest }) => rest);
-  const { message, hint, fact, at } = refusalOf(listed);
+  const { message, hint, fact, at } = refusalOf(reasons);
   throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, fact, reasons, ...(at && { at }) });
 }
 
@@ -57,7 +56,8 @@ export function notPermitted(
   });
 }
 
-function actionOf({ kind, value }: Permit): string {
+function actionOf({ kind, value, isOfOther }: Lacking): string {
+  if (isOfOther === true) return `use the ${kind} ${value}, which has the data of another application,`;
   switch (kind) {
     case 'privileged':
       return 'run privileged processes';
@@ -94,6 +94,7 @@ function actionOf({ kind, value }: Permit): string {
 
 function adviceFor({ kind, value }: Permit, project: string): string | null {
   if (kind === 'path' || kind === 'path-ro') return 'use a volume or a path in the project';
+  if (kind === 'image') return 'check that the registry has this tag, and that you are logged in to it';
   if (kind === 'tag') return `use a name that no other project runs, such as ${ownImageName}`;
   if (!['volume', 'network', 'secret', 'config'].includes(kind)) return null;
   return value.startsWith(`${project}_`)

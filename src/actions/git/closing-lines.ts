@@ -4,7 +4,7 @@ import {
   failedRetries,
   servicesDownAfter,
 } from '../../cluster/decide/releases/crashed-services.ts';
-import type { View } from '../../cluster/state/view.ts';
+import { servicesOfProject, type View } from '../../cluster/state/view.ts';
 import { downText } from '../../model/git.ts';
 import type { Release } from '../../model/revisions/release.ts';
 
@@ -19,6 +19,11 @@ export function closingOf(
   lines.push(...failedFirstStarts(view, project, release).map((one) => `warning: ${one}`));
   const down = servicesDownAfter(view, project, release);
   if (down.length > 0) lines.push(`warning: ${downText(down)}; to see why: flotilla status ${project}`);
+  for (const { name, replicas, isScaledByHand } of servicesOfProject(view, project))
+    if (replicas === 0 && isScaledByHand === true)
+      lines.push(
+        `warning: ${name} stays scaled to 0; to start it: flotilla app scale -p ${project} ${name}=1`,
+      );
   if (isUnchanged === true)
     lines.push('Nothing has changed: the services have these images, files and settings already');
   if (tried !== undefined) lines.push('The trial of this version goes on');

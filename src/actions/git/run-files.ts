@@ -3,6 +3,7 @@ import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { isWithin, relativePath } from '../../base/absolute-path.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { limits } from '../../base/limits.ts';
+import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import { storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
 import { filledPathOf } from '../../model/data/file-keys.ts';
@@ -50,7 +51,7 @@ export async function getFiles(
   getting: Getting,
 ): Promise<RunFiles> {
   const { places, checkout, log, signal } = getting;
-  const { upload, commit = '', subject } = places.run;
+  const { upload, commit = '', subject, author } = places.run;
   if (upload === undefined) return fromRepository(parts, getting);
   const waiting = { clock: parts.clock, signal };
   const sender = await awaitSender(
@@ -68,6 +69,10 @@ export async function getFiles(
     log.add(
       `Commit ${commit.slice(0, 12)}${upload.of === 'changes' ? ', with uncommitted changes' : ''}: ${subject}`,
     );
+  const running = workingRevision(parts.queries.view(), places.project);
+  const { author: former = author, subject: replaced } = running?.deployment ?? {};
+  if (former !== author)
+    log.add(`Commit ${running?.commit?.slice(0, 12)} of ${former} is replaced: ${replaced}`);
   return { commit, isReusable: true, sizeBytes, logins, inputs, ignoredMounts, undoSettings };
 }
 

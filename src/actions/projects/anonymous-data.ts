@@ -2,12 +2,14 @@ import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { ownerLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
 import type { AnonymousVolume } from '../../model/data/data-hold.ts';
+import { databaseOf, hasDatabaseAt } from '../../model/data/database-server.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Change } from '../../model/transaction.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { hostnamesOfProject } from '../../cluster/decide/locations/hostnames.ts';
+import { anonymousTargets } from '../../cluster/decide/locations/mounts.ts';
 import { type Dropping, slotsToSetAside } from '../../cluster/decide/locations/set-aside.ts';
 
 /** An anonymous volume whose service was removed. `owner`: `PROJECT/SERVICE/SLOT`. */
@@ -50,35 +52,27 @@ export async function abandonedVolumes(context: ManagerContext): Promise<Abandon
     .sort((a, b) => a.createdMs - b.createdMs);
 }
 
-/** As in Docker, a service gets new anonymous volumes after `down`. This names the last ones that it had. */
+/** As in Docker, a service gets new anonymous volumes after `down`. This names the last ones with a database. */
 export async function* abandonedWarnings(
   context: ManagerContext,
   projectName: string,
   changes: readonly Change[],
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries } = context;
-  const created = changes.flatMap((one) =>
-    one.kind === 'put' && one.object.kind === 'service' && queries.get('service', one.object.id) === null
-      ? [one.object]
-      : [],
-  );
-  const names = created.flatMap((one) => (one.run === undefined ? one.name : []));
-  if (
-    names.length === 0 ||
-    !hostnamesOfProject(queries.view(), projectName)
-      .map((one) => one.serviceName)
-      .some((one) => names.includes(one))
-  )
-    return;
+  const former = hostnamesOfProject(queries.view(), projectName).map((one) => one.serviceName);
+  const created = changes
+    .flatMap((one) => (one.kind === 'put' && one.object.kind === 'service' ? one.object : []))
+    .filter((one) => one.run === undefined && queries.get('service', one.id) === null);
+  if (!created.some((one) => former.includes(one.name))) return;
   const last = new Map((await abandonedVolumes(context)).map((one) => [one.owner + one.target, one]));
   for (const { name, owner, target } of last.values()) {
-    const [project, service = ''] = owner.split('/');
-    if (project === projectName && names.includes(service))
+    const service = created.find((one) => owner.startsWith(`${projectName}/${one.name}/`));
+    if (service !== undefined && hasDatabaseAt(service, target))
       yield {
         kind: 'warning',
         code: 'CLUSTER_VOLUME_KEPT',
         message:
-          `service ${service} starts without the files that it had in the anonymous volume ${target}. ` +
+          `service ${service.name} starts without the files that it had in the anonymous volume ${target}. ` +
           `To get them back before a prune deletes them: flotilla volume put-back ${name}`,
       };
   }
@@ -93,19 +87,16 @@ export async function* movedVolumeWarnings(
   { project, images = {} }: PreparedDeployment,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const tasks = new Map(queries.tasks(project.name).map((one) => [one.serviceName, one.status.image]));
-  for (const [name, { image, volumes = [], tmpfs = [] }] of Object.entries(project.services)) {
+  for (const [name, spec] of Object.entries(project.services)) {
+    if (databaseOf({ projectName: project.name, spec })?.isServer === false) continue;
     const before = tasks.get(name);
-    const reference = images[name]?.id ?? image;
+    const reference = images[name]?.id ?? spec.image;
     if (before?.volumes === undefined || reference === undefined || reference === before.id) continue;
     const declared = (await engine.images.get(reference))?.config.volumes.map(cleanPath) ?? [];
     const former = before.volumes.map(cleanPath);
-    const covered = [
-      ...volumes.map((one) => one.target ?? ''),
-      ...tmpfs.map((one) => one.split(':')[0] ?? ''),
-    ];
     const [left] = former.filter((one) => !declared.includes(one));
-    for (const target of declared)
-      if (left !== undefined && !former.includes(target) && !covered.map(cleanPath).includes(target))
+    for (const target of anonymousTargets(spec, { volumes: declared }))
+      if (left !== undefined && declared.includes(target) && !former.includes(target))
         yield {
           kind: 'warning',
           code: 'CLUSTER_DATA_LEFT_BEHIND',

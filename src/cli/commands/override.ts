@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { changeOverride } from '../../api/overrides.ts';
 import { readOverride } from '../../api/revisions.ts';
 import { inspectAccess } from '../../api/swarm.ts';
@@ -155,7 +156,8 @@ export async function editOverride(
         for await (const one of client.events(changeOverride, { project, body }, signal)) {
           if (one.kind === 'change') yield one.event;
           // Each list has the earlier findings, too. NOTE: they come from the loader of this program.
-          else if (one.kind === 'diagnostics') diagnostics = one.diagnostics as Diagnostic[];
+          else if (one.kind === 'diagnostics')
+            diagnostics = (one.diagnostics as Diagnostic[]).map(withoutDirectory);
         }
       },
     });
@@ -166,4 +168,9 @@ export async function editOverride(
     if (diagnostics.length > 0)
       await context.err.write(await printed(context, { diagnostics, sources: {} }));
   }
+}
+
+/** The directories of the files are the server's own. */
+function withoutDirectory(one: Diagnostic): Diagnostic {
+  return one.file === undefined ? one : { ...one, file: basename(one.file) };
 }

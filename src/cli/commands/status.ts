@@ -57,7 +57,12 @@ export async function printStatus(
     if (format !== 'json' && history?.series.length) await context.out.write(past);
     throw error;
   });
-  if (format !== 'json') await noteTarget(context, project);
+  if (format !== 'json')
+    await noteTarget(
+      context,
+      project,
+      status.applications.map((one) => one.name),
+    );
   await context.out.write(
     format === 'json'
       ? `${JSON.stringify({ ...status, history })}\n`
@@ -67,15 +72,19 @@ export async function printStatus(
 }
 
 /** Says which server this is about, and what the directory means there. A user without other servers needs neither. */
-async function noteTarget(context: CliContext, given: string | undefined): Promise<void> {
+async function noteTarget(
+  context: CliContext,
+  given: string | undefined,
+  deployed: readonly string[],
+): Promise<void> {
   const { machine } = await context.daemon();
   if (machine === undefined && remoteContextNames(context.env).length === 0) return;
   const project = given ?? findLink(context)?.application;
   const title = machine?.title ?? 'this machine';
   if (project == null) return note(context, `On ${title}`);
-  note(
-    context,
-    given === undefined ? `On ${title}; this checkout deploys ${project}` : `${given} on ${title}`,
-  );
+  const link = deployed.includes(project)
+    ? `deploys ${project}`
+    : `is linked to ${project}, which is not deployed`;
+  note(context, given === undefined ? `On ${title}; this checkout ${link}` : `${given} on ${title}`);
   await noteOptions(context, project, await knownCodeOf(context, project));
 }

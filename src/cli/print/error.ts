@@ -52,12 +52,14 @@ export function printError(
     );
     return;
   }
-  const location = error.at === undefined ? '' : `${plainText(placeText(error.at))}: `;
+  const location = error.at === undefined ? '' : plainText(placeText(error.at));
   const message = options.isCalledDocker === true ? asDockerSays(error) : error.message;
   err.write(`${location}${red('error')} ${error.code}: ${plainText(message)}\n`);
   if (error.hint !== undefined) err.write(`  hint: ${plainText(error.hint)}\n`);
 }
 
+/** The message names its service or volume, so the path of a key is left out. */
 function placeText(place: Place): string {
-  return place.kind === 'object' ? place.object : `${place.file}:${place.line}:${place.column}`;
+  if (place.kind === 'file') return `${place.file}:${place.line}:${place.column}: `;
+  return /^(?:service|volume|network|secret|config)s\b/.test(place.object) ? '' : `${place.object}: `;
 }

@@ -75,7 +75,9 @@ export function progressPrinter(context: CliContext, modes: PrintModes, title: s
   return {
     ...printer,
     event: (event) => {
-      if (event.kind !== 'warning') printer.event(event);
+      if (event.kind === 'progress' && event.status === 'done' && event.details !== undefined)
+        printer.event({ ...event, details: forShell(context, event.details) });
+      else if (event.kind !== 'warning') printer.event(event);
       else if (modes.progress === 'json' || isNewWarning(context, event.message))
         printer.event({ ...event, message: forShell(context, event.message) });
     },

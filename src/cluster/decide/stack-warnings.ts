@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { databaseOf } from '../../model/data/database-server.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 import type { Change } from '../../model/transaction.ts';
@@ -14,9 +15,13 @@ export function freshVolumeWarnings(view: View, changes: readonly Change[]): Dia
     if (change.kind !== 'put' || change.object.kind !== 'service') return [];
     const next = change.object;
     if (next.spec.deploy?.update_config?.order !== 'start-first' || next.removeVolumes) return [];
+    // A client with the image of a database leaves the volume of that image empty.
+    const isClient = databaseOf(next)?.isServer === false;
     const isAffected = tasksOfService(view, next.id).some(
       (task) =>
-        !isCurrent(task, next) && isAlive(task) && hasAnonymousVolumes(next.spec, task.status.image),
+        !isCurrent(task, next) &&
+        isAlive(task) &&
+        hasAnonymousVolumes(next.spec, isClient ? undefined : task.status.image),
     );
     if (!isAffected) return [];
     return [

@@ -169,7 +169,11 @@ async function* areLeftOut(
   const hasOptions = appOptionRows.some(({ key }) => given[key] !== undefined);
   const isImplied = isForLaptop && (running === generatedName || (running === null && hasOptions));
   if (isImplied || (dir !== undefined && mayReplace)) {
-    yield { kind: 'note', text: `${message}, so it is left out; ${toKeep}` };
+    // The override file of a generated application may name services that this file lacks.
+    yield {
+      kind: 'note',
+      text: `${message}, so it is left out${running === generatedName ? '' : `; ${toKeep}`}`,
+    };
     return true;
   }
   if (running === null && isForLaptop)

@@ -107,7 +107,12 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
       for (const message of generatedChoices(loaded.deployment.project))
         yield { kind: 'warning', message };
     else if (isFailedBuildStep(error)) yield* offerGeneratedFile(job, access);
-    throw access.signal?.aborted === true ? access.signal.reason : error;
+    access.signal?.throwIfAborted();
+    if (job.isUpload !== true || !isAppError(error, 'ENGINE_BUILD_FILES')) throw error;
+    throw withHints(
+      error,
+      (hint) => `if Git ignores it, send it with flotilla deploy --include PATH; otherwise, ${hint}`,
+    );
   }
   yield* rollOut(job, { loaded: newest, candidates }, { ...access, signal: undefined });
 }
@@ -151,7 +156,10 @@ async function* loadCheckout(
     if (!isAppError(error) || error.reasons.length === 0) throw error;
     const set = `flotilla env set ${owner}`;
     throw withHints(error, (hint, fact, reason) => {
-      if (fact?.kind === 'variable-required') return `${set} ${fact.name}=VALUE`;
+      if (fact?.kind === 'variable-required')
+        return source.origin === 'upload' && reason?.path?.endsWith('.image') === true
+          ? `flotilla deploy --var ${fact.name}=VALUE`
+          : `${set} ${fact.name}=VALUE`;
       if (fact?.kind === 'env-file-missing')
         return (
           `commit it; or store its variables (${set} --env-file FILE), and give the service ` +

@@ -25,7 +25,8 @@ export async function* describeProject(
 ): Reporting {
   const { project, configFiles } = loaded.deployment;
   const files = configFiles.map((one) => one.replace(`${job.dir}/`, ''));
-  for (const text of summaryOf(project, files)) yield { kind: 'note', text };
+  const merged = job.override === undefined ? files : [...files, "the server's override file"];
+  for (const text of summaryOf(project, merged)) yield { kind: 'note', text };
   for (const name of await newInMemory(project, client)) {
     const message = `the database ${name} is on a tmpfs, so a restart empties it, and backups lack it`;
     yield { kind: 'warning', message: `${message}; give it a plain volume` };
@@ -35,11 +36,6 @@ export async function* describeProject(
     if (found !== null) yield { kind: 'warning', message: `${found.cause}; ${found.fix}` };
   }
   for (const message of droppedInputs(job, loaded)) yield { kind: 'warning', message };
-  if (job.override !== undefined)
-    yield {
-      kind: 'note',
-      text: `The stored override file is merged last. To see it: flotilla override show ${job.owner}`,
-    };
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined) return;

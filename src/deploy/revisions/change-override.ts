@@ -1,4 +1,5 @@
 import type { Client } from '../../api/client.ts';
+import { listContainers } from '../../api/containers.ts';
 import { storeOverride } from '../../api/overrides.ts';
 import { addPermits, listPermits, removePermits } from '../../api/permits.ts';
 import { readOverride, readRevision } from '../../api/revisions.ts';
@@ -44,6 +45,10 @@ export async function* changeOverrideFile(
     text: stored ?? '',
     formerOverride,
     loadRunning: async () => (revision === null ? null : projectOf(source, client)),
+    exposedPorts: async (service) =>
+      (await client.call(listContainers, { project }))
+        .flatMap((one) => (one.serviceName === service ? one.ports : []))
+        .flatMap((one) => (one.protocol === 'tcp' ? one.containerPort : [])),
   });
   const next = text.trim() === '' ? null : text;
   const undoing: (() => Promise<unknown>)[] = [];

@@ -22,6 +22,8 @@ type Present = {
   readonly formerOverride?: string | undefined;
   /** The project of the running revision; null if there is none. */
   readonly loadRunning: () => Promise<Project | null>;
+  /** The TCP ports that the containers of a service expose, also through their image. */
+  readonly exposedPorts?: (service: string) => Promise<readonly number[]>;
 };
 
 type Edited = {
@@ -72,7 +74,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   }
   const text = withRoute(present.text, {
     host,
-    ...targetOf(edit, (await present.loadRunning())?.services ?? null, projectName),
+    ...(await targetOf(edit, present)),
   });
   if (text !== null) return { text, host };
   throw badRequest(
@@ -103,11 +105,11 @@ function hostOf(given: string): string {
 }
 
 /** What is not given has to follow from the files without doubt. */
-function targetOf(
+async function targetOf(
   given: { readonly service?: string | undefined; readonly port?: number | undefined },
-  services: Project['services'] | null,
-  projectName: string,
-): { readonly service: string; readonly port: number } {
+  { projectName, loadRunning, exposedPorts }: Present,
+): Promise<{ readonly service: string; readonly port: number }> {
+  const services = (await loadRunning())?.services ?? null;
   checkServiceNames(
     services && Object.keys(services),
     given.service === undefined ? [] : [given.service],
@@ -130,7 +132,8 @@ function targetOf(
           `${projectName} has several services: ${names.join(', ')}`,
           'name one with --service',
         );
-  const ports = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
+  const named = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
+  const ports = named.length > 0 ? named : [...new Set(await exposedPorts?.(service))];
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
   if (port !== undefined) return { service, port };
   throw new AppError({

@@ -95,6 +95,13 @@ export function databaseBelow({ spec, imageCommand }: ServiceFacts): Database | 
     : undefined;
 }
 
+/** Whether a mount has the files of a database. A cache doesn't count, and neither does a client with its image. */
+export function hasDatabaseAt(service: ServiceFacts, target: string): boolean {
+  const database = databaseOf(service);
+  if (database === undefined) return databaseWithDir(target) !== undefined;
+  return database.isCache !== true && serverFilesIn(service, { source: '', target }) !== null;
+}
+
 /** The services whose database is on a tmpfs. A cache may be there, and `x-backup: false` accepts the loss. */
 export function databasesInMemory({ name: projectName, services, volumes }: Project): string[] {
   return Object.entries(services).flatMap(([name, spec]) => {

@@ -148,8 +148,13 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     );
   }
   if (end.isFirst === true) await showLastLines(context, project);
-  if (machine === undefined)
-    for (const line of [`${project} runs on this machine`, ...otherTargets]) note(context, line);
+  if (machine !== undefined) return;
+  const isInDoubt = otherTargets.length > 0 && checkout.server.source === 'default';
+  note(
+    context,
+    `${project} runs on this machine${isInDoubt ? `. To remove it: flotilla --context default app rm -p ${project}` : ''}`,
+  );
+  if (isInDoubt) for (const line of otherTargets) note(context, line);
 }
 
 /** Starts another run whenever the user has supplied what the last one lacked. Errors: DAEMON_GIT_FAILED. */

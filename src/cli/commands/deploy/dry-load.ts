@@ -61,7 +61,7 @@ export async function* loadAsRun(
       cwd: dir,
       checkoutDir: dir,
       origin: 'upload',
-      env: { ...inputs?.variables, FLOTILLA_COMMIT: running?.given['FLOTILLA_COMMIT'] ?? '0' },
+      env: { ...inputs?.variables, FLOTILLA_COMMIT: '0' },
       file: code.files,
       profile: code.profiles,
       leftOut: running?.leftOut ?? [],

@@ -6,7 +6,7 @@ import { knownCodeOf } from '../../application/known-code.ts';
 import { rollbackAdvice } from '../../../model/revisions/rollback-advice.ts';
 
 const failureTexts: Readonly<Record<string, string>> = {
-  superseded: 'was stopped for a newer commit',
+  superseded: 'was overtaken by a newer one',
   paused: 'was stopped, because the repository is paused',
   cancelled: 'was cancelled',
   overruled: 'was overruled by another command',

@@ -45,8 +45,8 @@ export async function reportDrain(
       ?.filter((one) => one.state !== 'moving')
       .map((one) => [one.containerName, one.reason]),
   );
-  for (const task of await client.call(listTasks, { node: nodeId }))
-    if (task.isBound) reasons.set(task.containerName, 'its data is there');
+  const bound = (await client.call(listTasks, { node: nodeId })).filter((one) => one.isBound);
+  for (const task of bound) reasons.set(task.containerName, 'its data is there');
   for (const [name, reason] of reasons) say(`${name} stays on ${hostname}: ${reason}`);
   const { data = [] } = node;
   if (data.length > 0)
@@ -59,7 +59,7 @@ export async function reportDrain(
     const gap =
       nodeGap(node, 'lastCopies') ?? clusterGap(await client.call(listNodes, {}), 'lastCopies');
     for (const line of new Set(own.map((one) => shutdownText(one, gap)))) say(line);
-  } else if (data.length > 0) say(`while ${hostname} is off, the services with this data wait for it`);
+  } else if (bound.length > 0) say(`while ${hostname} is off, the services with this data wait for it`);
   const copied = copies.flatMap((one) => (one.node === hostname ? one.volume : []));
   if (copied.length > 0)
     say(

@@ -147,7 +147,7 @@ export function findVolume(view: View, name: string): VolumeObject {
   throw new AppError({
     code: 'CLUSTER_VOLUME_NOT_FOUND',
     ...noSuch('volume', name),
-    hint: 'flotilla node inspect --pretty NODE lists the data of a node',
+    hint: 'flotilla volume ls --all-nodes lists the volumes, and flotilla volume kept the kept ones',
   });
 }
 

@@ -80,7 +80,10 @@ export function storedClaims(view: View): StoredClaim[] {
     operation: value.phase === 'changing' ? 'restore' : 'download',
     project,
     volumes: value.staged.flatMap(({ place }) => (place.kind === 'volume' ? place.name : [])),
-    reason: `${project} is being restored`,
+    reason:
+      value.purpose === undefined
+        ? `${project} is being restored`
+        : `a database ${value.purpose} of ${project} is in progress`,
   }));
   const imports = recordsOf(view, importRecords).flatMap(({ value: { id, phase, applications } }) =>
     (phase === 'moved' ? [] : applications).map(({ project, volumes }): StoredClaim => ({
@@ -109,5 +112,5 @@ export function restoreObstacle(
   const claim = claims.find(
     (one) => owners.includes(one.project) || volumes.some(({ name }) => one.volumes.includes(name)),
   );
-  return claim === undefined ? null : { reason: claim.reason, hint: 'wait until the restore has ended' };
+  return claim === undefined ? null : { reason: claim.reason, hint: 'wait until that has ended' };
 }

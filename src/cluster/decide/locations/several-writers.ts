@@ -63,7 +63,10 @@ export function severalWriterWarnings(
         ? []
         : overlapWarnings(next, before, writesOf(next, nameOf));
     if (before === undefined && !Object.hasOwn(counts, next.name)) return [];
-    const known = sharedBy(before);
+    const project =
+      objects.find((one) => one.kind === 'project') ?? get(view, 'project', next.projectName);
+    // These directories have the source code, which replicas are meant to share.
+    const known = [...sharedBy(before), project?.workingDir, next.spec.build?.context];
     const added = sharedBy(next).filter((one) => !known.includes(one));
     return added.length === 0 ? [] : [warningOf(next, added)];
   });

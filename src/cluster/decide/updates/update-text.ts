@@ -134,7 +134,8 @@ function adviceOf(view: View, service: ServiceObject, update: ServiceUpdate): st
   const up = isOfStack(spec)
     ? 'flotilla stack deploy'
     : `flotilla compose up${spec.build === undefined ? '' : ' --build'}`;
-  const command = project?.workingDir === '' ? 'flotilla service update' : up;
+  const isAmended = revisionsOfProject(view, projectName)[0]?.kept?.isAmended === true;
+  const command = project?.workingDir === '' || isAmended ? 'flotilla service update' : up;
   const isOfPush = project?.release?.commit !== undefined && project.release.state === 'failed';
   const again = isOfPush
     ? 'push or deploy a correction'

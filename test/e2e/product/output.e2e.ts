@@ -1,0 +1,118 @@
+import { afterAll, expect, test } from 'vitest';
+import { needDebian } from '../programs.ts';
+import { laptopOf } from './laptop.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+// How much `deploy` and `up` say, and that they say it once. The tests of an application build on each other.
+let world: World;
+let notes: ReturnType<typeof laptopOf>, api: ReturnType<typeof laptopOf>;
+useWorld((made) => void (world = made), 180_000);
+afterAll(async () => {
+  for (const name of ['notes', 'api', 'dev'])
+    await world.run(`compose -p ${name} down -v -t 0`.split(' '));
+}, 60_000);
+
+const Dockerfile = `FROM busybox
+COPY main.sh .
+EXPOSE 8080
+STOPSIGNAL KILL
+HEALTHCHECK --interval=1s CMD true
+CMD ["sh", "main.sh"]
+`;
+const server = 'exec httpd -f -p 8080';
+const warningsIn = (output: string) => output.match(/^(?:\S+: )?warning.*/gm);
+const apiFile = (more = '', image = 'busybox') => ({
+  'compose.yaml': `version: "3"
+services:
+  web:
+    image: ${image}:\${TAG:?}
+    stop_signal: KILL
+    command: httpd -f
+${more}`,
+});
+
+test('a one-line change takes at most 20 lines, without the generated file, and warns once', async () => {
+  await needDebian('haproxy=haproxy');
+  for (const line of ['pull redis', 'tag redis redis:8']) await world.ok(line.split(' '));
+  notes = laptopOf(world, 'notes', { Dockerfile, 'main.sh': server, '.env.example': 'MAIL_URL=\n' });
+  expect(await notes.ok('deploy --with redis --migrate-command true')).toContain('    services:');
+  await notes.ok('domain add notes.localhost');
+  notes.write({ 'main.sh': `${server} # two` });
+  const dry = await notes.ok('deploy --dry-run');
+  const output = await notes.ok('deploy');
+  const lines = output.trimEnd().split('\n');
+  expect(lines.filter((one) => !/^\w+ \[\d/.test(one)).length).toBeLessThanOrEqual(20);
+  expect(output).not.toContain('services:');
+  expect(warningsIn(output)).toEqual([expect.stringContaining('MAIL_URL')]);
+  expect(warningsIn(dry)).toEqual(warningsIn(output));
+  expect(dry).toMatch(/can't know whether the build gives .*web/);
+}, 240_000);
+
+test('a dry run shows a generated file that would change, and remembers no option', async () => {
+  expect(await notes.ok('deploy --dry-run --port 81')).toMatch(/ {4}services:[^]*^Options of notes/m);
+});
+
+test('a file that is not sent gets the hint --include', async () => {
+  notes.write({ Dockerfile: `${Dockerfile}COPY dist dist`, '.gitignore': 'dist', 'dist/a': '' });
+  expect((await notes.run('deploy')).output).toMatch(/not found\n {2}hint: .* --include/);
+}, 120_000);
+
+test('a missing tag gets the hint --var, and `status` says that nothing is deployed', async () => {
+  api = laptopOf(world, 'api', apiFile());
+  expect((await api.run('deploy')).output).toMatch(/hint: .*deploy -p api --var TAG=VALUE/);
+  expect((await api.run('status')).output).toContain('is linked to api, which is not deployed');
+});
+
+test('a dry run plans with --var, and without that of the last run', async () => {
+  await api.ok('deploy --var TAG=latest');
+  expect(await api.ok('deploy --dry-run --var TAG=latest')).toContain('These files change nothing');
+  expect(await api.ok('deploy --dry-run --var TAG=v2')).toMatch(/service web: recreate[^]*busybox:v2/);
+  await api.ok('env set TAG=v1');
+  await api.ok('deploy --var TAG=latest');
+  const dry = await api.ok('deploy --dry-run');
+  expect(dry).toMatch(/its own value for TAG[^]*service web: recreate[^]*busybox:v1/);
+  expect(dry.match(/SPEC_OLD_VERSION/g)).toHaveLength(1);
+  await api.ok('env set TAG=latest');
+}, 180_000);
+
+test("`domain add` takes the image's port, and repeats no warning of the compose file", async () => {
+  api.write({ ...apiFile('    build: .', 'api-web'), Dockerfile: 'FROM busybox\nEXPOSE 80' });
+  await api.ok('deploy');
+  expect(await api.ok('domain add api.localhost')).not.toMatch(/warning|\/projects\//);
+}, 180_000);
+
+test('a run names a service that stays scaled to 0', async () => {
+  await api.ok('app scale web=0');
+  expect(await api.ok('deploy')).toContain('web stays scaled to 0');
+  await api.ok('app scale -p api web=1');
+}, 120_000);
+
+test('a refusal names the service, and the second attempt repeats no warning', async () => {
+  const mounts = '    volumes: [/srv/x:/x, "data:/data"]\nvolumes: {data: {name: notes_redis-data}}';
+  api.write({ ...apiFile(mounts), Dockerfile: null });
+  const { output } = await api.run('deploy');
+  expect(output).toContain("service web: api may not use the host's path /srv/x");
+  expect(output).toContain('which has the data of another application');
+  expect(output).not.toMatch(/services\.|volumes[.[]/);
+  api.write(apiFile('    cap_add: [NET_ADMIN]'));
+  const granted = await api.ok('deploy --grant');
+  expect([granted.includes('Permitted'), warningsIn(granted).length]).toEqual([true, 1]);
+}, 180_000);
+
+test('`up`, `down` and `up` only warn about the anonymous volume of a database', async () => {
+  const idle = { image: 'busybox', stop_signal: 'KILL', command: 'sleep 1000' };
+  await world.ok('tag busybox postgres:17'.split(' '));
+  const data = ['/var/lib/postgresql/data'];
+  const services = {
+    web: { ...idle, volumes: ['.:/app', '/app/node_modules'] },
+    cache: { image: 'redis', stop_signal: 'KILL', volumes: ['/data'] },
+    client: { ...idle, image: 'postgres:17', volumes: data },
+    patroni: { ...idle, volumes: data },
+  };
+  const cwd = world.project({ 'compose.yaml': JSON.stringify({ name: 'dev', services }) });
+  let output = '';
+  for (const line of ['up -d', 'down', 'up -d', 'up -d --scale web=3'])
+    output += (await world.ok(['compose', ...line.split(' ')], { cwd })).stderr;
+  expect(output.match(/^WARN.*/gm)).toEqual([expect.stringContaining('service patroni starts without')]);
+}, 180_000);

@@ -1,0 +1,39 @@
+import { expect, test, vi } from 'vitest';
+import './scene.ts';
+import { deploy, published, web } from './stack-scene.ts';
+import { runCommand } from './command.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+test.for([
+  [deploy, 'flotilla stack deploy'],
+  ['service update --image bad:latest app_web', 'flotilla service update'],
+])('the hint after a failed `%s` names that command', async ([line, command]) => {
+  const { cluster, machines, run, release, write } = await published();
+  const healthcheck = { test: ['CMD', 'true'] };
+  write(web(2, { healthcheck }));
+  await run(deploy);
+  release(2, 'bad', 'crashes');
+  write(web(2, { healthcheck, image: 'bad:latest' }));
+  let output = '';
+  const onLine = (text: string) => void (output += text);
+  const call = { machine: machines[0], cwd: '/srv/a', line, msMax: 200_000, onLine };
+  const onError = (error) => onLine(error.hint);
+  expect(await runCommand(cluster, { ...call, onError })).toBe('failed');
+  expect(output).toContain(`run \`${command}\` again`);
+});
+
+test('a drain only says that services wait if the node has their data', async () => {
+  const { run, write } = await published('worker');
+  const deployed = { replicas: 1, placement: { constraints: ['node.role==worker'] } };
+  write(
+    { web: { image: 'web:latest', volumes: ['data:/data'], deploy: deployed } },
+    { volumes: { data: {} } },
+  );
+  await run(deploy);
+  expect(await run('node update --availability drain n2')).toContain('wait for it');
+  await run('stack rm app');
+  await run('node update --availability active n2');
+  const output = await run('node update --availability drain n2');
+  expect([output.includes('volume app_data'), output.includes('wait for it')]).toEqual([true, false]);
+});
