@@ -92,3 +92,9 @@ export function isAppError(error: unknown, code?: ErrorCode): error is AppError 
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** For `catch`: turns an expected failure into null. */
+export function nullIfRefused(error: unknown): null {
+  if (isAppError(error)) return null;
+  throw error;
+}

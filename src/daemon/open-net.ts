@@ -7,13 +7,14 @@ import { defaultPools, reservePools } from '../model/address-pools.ts';
 import { createNet, type NetOptions } from '../net/create-net.ts';
 import { withHostPorts } from '../net/forwarded-net.ts';
 import { withIsolatedNetworks } from '../net/isolated-networks.ts';
-import { checkNetwork, type NetworkCheck } from '../net/self-check.ts';
+import { checkNetwork } from '../net/self-check.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { removeTree } from '../os/files.ts';
 import { realClock } from '../os/real-clock.ts';
 import { realRandom } from '../os/real-random.ts';
 import type { DaemonConfig } from './config.ts';
 import { hostPortsOf } from './host-ports.ts';
+import type { Check } from '../os/doctor-disk.ts';
 
 export function openNet(
   config: DaemonConfig,
@@ -69,7 +70,7 @@ export async function removeNetwork(config: DaemonConfig): Promise<void> {
  * `flotilla daemon --check-network`. It uses an instance of its own, because containers may be running without their
  * daemon. If it is killed, the next check removes what is left.
  */
-export async function checkWithoutDaemon(config: DaemonConfig): Promise<NetworkCheck[]> {
+export async function checkWithoutDaemon(config: DaemonConfig): Promise<Check[]> {
   const dir = `${config.runDir}-check`;
   using _ = { [Symbol.dispose]: lockDataDir(dir, 'run directory') };
   const parts = openNet({ ...config, rootDir: dir, runDir: dir }, silentLog);

@@ -1,10 +1,7 @@
 import { join } from 'node:path';
 import { canRun } from './image/platform.ts';
-import type { Clock } from '../base/clock.ts';
 import { randomHexId } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
-import type { Log } from '../base/log.ts';
-import type { Random } from '../base/random.ts';
 import { hookLabel } from '../model/container-spec.ts';
 import { openSyncQueue } from '../os/sync-queue.ts';
 import { bootId } from '../os/machine.ts';
@@ -17,11 +14,9 @@ import { openBuilder } from './build/builder.ts';
 import type { Builder } from './build/builder.ts';
 import { buildLabel } from './build/run-spec.ts';
 import type { Containers, Engine } from './engine.ts';
-import type { Failpoint } from './container/failpoint.ts';
 import { clearFormerBoot, hasRuns } from './container/former-boot.ts';
 import { runLayoutOf } from './container/layout.ts';
-import { openContainerEngine } from './container/open-containers.ts';
-import type { RuntimeChoice } from './container/runtime.ts';
+import { openContainerEngine, type ContainerEngineOptions } from './container/open-containers.ts';
 import type { CredentialSource } from '../os/registry-credentials.ts';
 import type { RegistrySettings } from './image/registry-endpoints.ts';
 import { imageLayout } from './image/image-layout.ts';
@@ -32,30 +27,13 @@ import { openKnownPaths } from './volume/known-paths.ts';
 import { treeSizes } from '../os/tree-size.ts';
 import { installNotesName } from './volume/volume-files.ts';
 
-export type EngineOptions = {
-  /** For images, containers and volumes: on a disk, survives a reboot. */
-  readonly dataRoot: string;
-  /** For everything that only exists until the next reboot: /run/flotilla. */
-  readonly runRoot: string;
-  /** The parent cgroup of the containers: one name below the root, such as `/flotilla`. */
-  readonly cgroupParent: string;
-  /** `auto` uses crun if it works, otherwise runc. */
-  readonly runtime: RuntimeChoice;
+export type EngineOptions = Omit<ContainerEngineOptions, 'rootfs' | 'disk'> & {
   readonly registries: RegistrySettings;
   readonly credentials: CredentialSource;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
   /** The network for RUN instructions. */
   readonly buildNetwork: BuildNetwork;
   /** The maximum size of layers and directories that only builds use. */
   readonly buildCacheBytesMax?: number;
-  /** Only for tests: called before each step that changes something outside the process. */
-  /** What to mount for the source of a bind mount; by default, that path. */
-  readonly hostPathOf?: (source: string) => string;
-  readonly failpoint?: Failpoint;
-  /** Only for tests: overrides the kernel's boot ID. */
-  readonly bootId?: string;
 };
 
 /** Whether the run directory is still needed, after removing what is left from before a reboot. */

@@ -55,7 +55,7 @@ import { isServedFormer } from '../cluster/decide/updates/restarts.ts';
 import { withSlotsHeld } from '../cluster/decide/updates/waiting-update.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
-import type { ChangeEvent, Goal } from '../model/progress.ts';
+import type { ChangeEvent } from '../model/progress.ts';
 import { type GoalScope, obstaclesOf } from '../cluster/decide/goals.ts';
 import type { Planner } from './planner.ts';
 import { followProgress } from './progress.ts';
@@ -68,6 +68,7 @@ import { decideDownWithGuests, decideUp } from '../cluster/decide/docker-clients
 import { failRelease } from '../cluster/decide/releases/fail-release.ts';
 import { releaseOf } from '../cluster/decide/releases/release-outcome.ts';
 import { applyChanges } from '../cluster/state/apply.ts';
+import type { Scope } from './progress-reporter.ts';
 
 /**
  * Returned by calls that change something, as soon as the change is durable. Follow it with `progress`,
@@ -165,19 +166,7 @@ export type Control = {
    * Yields the progress of a change until the goal is reached. Throws the first failures; ends early when
    * aborted.
    */
-  readonly progress: (options: ProgressOptions) => AsyncIterable<ChangeEvent>;
-};
-
-type ProgressOptions = {
-  readonly projectName: string;
-  readonly services: readonly string[];
-  readonly slot?: number | undefined;
-  readonly releaseId?: string | undefined;
-  readonly revisionId?: string | undefined;
-  readonly fromRevision: number;
-  readonly judgedFrom?: number | undefined;
-  readonly goal: Goal;
-  readonly signal: AbortSignal;
+  readonly progress: (options: Omit<Scope, 'updating'>) => AsyncIterable<ChangeEvent>;
 };
 
 type Decision = {

@@ -1,11 +1,10 @@
 import { AppError } from '../base/app-error.ts';
-import { isErrorCode } from '../base/error-codes.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
 import { judgeReturn, releaseError, releaseOf } from '../cluster/decide/releases/release-outcome.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { ReleaseFailure } from '../model/revisions/release.ts';
 import type { RevisionObject } from '../model/objects.ts';
-import type { ObjectError } from '../model/task-object.ts';
+import { reportedError } from '../base/reported-error.ts';
 
 /** Tells a command that waits for a release how the leader has decided. */
 export class ReleaseWatch {
@@ -33,7 +32,7 @@ export class ReleaseWatch {
     const isReturning = (): boolean =>
       judgeReturn(view, projectName, failure).kind === 'open' || !isDecided(view, projectName);
     if (own?.state === 'failed' && isReturning()) return false;
-    throw failed(releaseError(view, projectName, failure));
+    throw reportedError(releaseError(view, projectName, failure));
   }
 }
 
@@ -42,9 +41,9 @@ export function refuseIfEnded(revision: RevisionObject | undefined): void {
   if (revision?.deployment === undefined) return;
   const { result, error } = revision.deployment;
   if (result === 'running' || result === 'succeeded') return;
-  if (error !== undefined) throw failed(error);
+  if (error !== undefined) throw reportedError(error);
   if (result === 'interrupted') throw overruled(revision.projectName);
-  throw failed({
+  throw reportedError({
     code: 'CLUSTER_UPDATE_FAILED',
     message: `an update of ${revision.projectName} has failed, and another command has taken over since`,
     hint: `flotilla app history -p ${revision.projectName}`,
@@ -56,13 +55,5 @@ function overruled(projectName: string): AppError {
     code: 'CLUSTER_OVERRULED',
     message: `another command has deployed, rolled back or stopped ${projectName} in the meantime`,
     hint: `flotilla app history -p ${projectName}`,
-  });
-}
-
-function failed({ code, message, hint }: ObjectError): AppError {
-  return new AppError({
-    code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
-    message,
-    hint: hint ?? undefined,
   });
 }

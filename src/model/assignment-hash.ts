@@ -31,7 +31,7 @@ export class AssignmentHash {
   /** Adds an object, or takes it out again. XOR, so that the order of the objects doesn't matter. */
   #toggle(id: string, revision: number): void {
     const text = `${id} ${revision}`;
-    this.#first ^= fnv1a(text, 0x811c9dc5);
+    this.#first ^= fnv1a(text);
     this.#second ^= fnv1a(text, 0x2f0b4c47);
   }
 
@@ -46,7 +46,7 @@ export class AssignmentHash {
   }
 }
 
-function fnv1a(text: string, basis: number): number {
+export function fnv1a(text: string, basis: number = 0x811c9dc5): number {
   let hash = basis;
   for (let index = 0; index < text.length; index += 1)
     hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);

@@ -1,4 +1,5 @@
 import type { Platform } from '../base/platform.ts';
+import type { ImageConfig } from './container.ts';
 
 /**
  * How to build an image: `dockerfile` derives it from a Dockerfile, the engine executes it. All variables are
@@ -181,16 +182,7 @@ export type HistoryEntry = {
  * The part of an image's configuration that affects its containers and is inherited by builds. Source:
  * docker-image-spec and OCI image-spec.
  */
-export type ImageSettings = {
-  readonly user: string;
-  readonly env: readonly string[];
-  readonly entrypoint: readonly string[];
-  readonly cmd: readonly string[];
-  readonly workingDir: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly exposedPorts: readonly string[];
-  readonly volumes: readonly string[];
-  readonly stopSignal: string;
+export type ImageSettings = Omit<ImageConfig, 'healthcheck'> & {
   readonly shell: readonly string[];
   readonly onBuild: readonly string[];
   /** Nanoseconds. */

@@ -2,15 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { isAppError } from '../base/app-error.ts';
 import { type IsolatedNetworks, isolatedNetworkId } from './isolated-networks.ts';
 import type { Net } from './net.ts';
-
-/** A line of `flotilla doctor`. */
-export type NetworkCheck = {
-  readonly name: string;
-  readonly isOk: boolean;
-  readonly isRequired: boolean;
-  readonly found: string;
-  readonly fix: string | null;
-};
+import type { Check } from '../os/doctor-disk.ts';
 
 /**
  * Connects two throwaway namespaces like containers, which needs every feature of the kernel that containers do, and
@@ -22,7 +14,7 @@ export async function checkNetwork({
 }: {
   readonly net: Net;
   readonly isolated: IsolatedNetworks;
-}): Promise<NetworkCheck[]> {
+}): Promise<Check[]> {
   const first = randomBytes(32).toString('hex');
   const second = randomBytes(32).toString('hex');
   const traffic = { name: 'container network', isOk: false, isRequired: true };
@@ -75,7 +67,7 @@ const errorsOfOthers: readonly string[] = [
   'NET_CONTAINER_LINK',
 ];
 
-const guard: NetworkCheck = {
+const guard: Check = {
   name: 'IP forwarding',
   isOk: true,
   isRequired: false,
@@ -85,7 +77,7 @@ const guard: NetworkCheck = {
   fix: null,
 };
 
-const noVxlan: NetworkCheck = {
+const noVxlan: Check = {
   name: 'VXLAN, for clusters',
   isOk: false,
   isRequired: false,

@@ -6,6 +6,7 @@ import {
   tasksOfNode,
   tasksOnNetwork,
   type View,
+  tasksOfService,
 } from '../../src/cluster/state/view.ts';
 import {
   assignedTask,
@@ -14,7 +15,7 @@ import {
   sentNetwork,
   volumesOf,
 } from '../../src/cluster/view/assignment.ts';
-import { routedFor, routedTasks } from '../../src/cluster/view/ingress.ts';
+import { allRouted, hasProxy } from '../../src/cluster/view/ingress.ts';
 import { reachableService } from '../../src/cluster/view/reachable.ts';
 import { clusterNodeOf, describeTask } from '../../src/cluster/view/remote-tasks.ts';
 import type {
@@ -25,6 +26,8 @@ import type {
 } from '../../src/model/assignment.ts';
 import type { ServiceObject } from '../../src/model/objects.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
+import { knownVersions } from '../../src/cluster/decide/versions.ts';
+import { proxiedPorts } from '../../src/model/ingress/routes.ts';
 
 /**
  * The desired state of one node at this revision. It only includes the networks and volumes that its tasks
@@ -37,7 +40,7 @@ export function assignmentOf(view: View, nodeId: string): NodeObjects {
   const leaving = leavingVolumes(view, nodeId);
   const volumeIds = [...new Set([...tasks.flatMap(volumesOf), ...leaving.map((one) => one.id)])].sort();
   const { nodes, remoteTasks } = overlayObjects(view, nodeId, new Set(networkIds));
-  const routed = routedFor(view, nodeId);
+  const routed = hasProxy(view, nodeId) ? allRouted(view) : [];
   return {
     tasks,
     networks: networkIds.flatMap((id) => get(view, 'network', id) ?? []).map(sentNetwork),
@@ -109,4 +112,13 @@ function reachableServices(view: View, networkIds: Iterable<string>): ReachableS
 
 function hasAddressOn({ desired, addresses }: ServiceObject, networkId: string): boolean {
   return desired !== 'removed' && (addresses ?? []).some((one) => one.networkId === networkId);
+}
+
+/** Those that proxies may have requests for. */
+function routedTasks(view: View): TaskObject[] {
+  return allOf(view, 'service').flatMap((one) =>
+    knownVersions(one).some(({ spec }) => proxiedPorts(one, spec).length > 0)
+      ? tasksOfService(view, one.id)
+      : [],
+  );
 }

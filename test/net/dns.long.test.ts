@@ -8,7 +8,7 @@ import { reactTo } from '../../src/net/dns/answer.ts';
 import { createAnswerRotation } from '../../src/net/dns/answer-rotation.ts';
 import { buildHostsFile } from '../../src/net/dns/hosts-file.ts';
 import { decodeQuery, encodeResponse, encodeName, questionOf } from '../../src/net/dns/message.ts';
-import { buildNameTable, createNameTables, parseReverseName } from '../../src/net/dns/name-table.ts';
+import { createNameTables, parseReverseName } from '../../src/net/dns/name-table.ts';
 import { createForwardSlots } from '../../src/net/dns/forward-slots.ts';
 import { buildResolvConf, parseResolvConf } from '../../src/net/dns/resolv-conf.ts';
 import { fc } from '../property.ts';
@@ -41,7 +41,7 @@ const holder = (
   reverseName: `${names.at(-1)}.${networkId}`,
   ...more,
 });
-const table = buildNameTable(
+const table = createNameTables()(
   checkState(
     JSON.parse(
       JSON.stringify({
@@ -455,17 +455,17 @@ describe("the names of a service's only container", () => {
   test.for(['db', 'db-1', 'db-1.net', 'abc123', 'tasks.db'])(
     '%s gives others the address that it connects from',
     (name) => {
-      expect(ask(buildNameTable(sole, []), '10.1.1.2', name)).toEqual(['10.1.1.200']);
+      expect(ask(createNameTables()(sole, []), '10.1.1.2', name)).toEqual(['10.1.1.200']);
     },
   );
 
   test('give the container and its replacement the addresses that they can listen on', () => {
-    expect(ask(buildNameTable(sole, []), '10.1.1.3', 'db-1')).toEqual(['10.1.1.3']);
-    expect(ask(buildNameTable(sole, []), '10.1.1.4', 'tasks.db')).toEqual(['10.1.1.4', '10.1.1.3']);
+    expect(ask(createNameTables()(sole, []), '10.1.1.3', 'db-1')).toEqual(['10.1.1.3']);
+    expect(ask(createNameTables()(sole, []), '10.1.1.4', 'tasks.db')).toEqual(['10.1.1.4', '10.1.1.3']);
   });
 
   test("follow the service's name in a reverse lookup of that address", () => {
-    const names = buildNameTable(stateOf(['10.1.1.3']), []);
+    const names = createNameTables()(stateOf(['10.1.1.3']), []);
     expect(ask(names, '10.1.1.2', '200.1.1.10.in-addr.arpa', 'PTR')).toEqual(['db.net', 'db-1.net']);
   });
 

@@ -1,5 +1,5 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { nullIfRefused } from '../../base/app-error.ts';
 import { familiarPullName } from '../../base/image-reference.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import { parsePlatform, platformMatches } from '../../engine/image/platform.ts';
@@ -141,9 +141,4 @@ export class ImageReach {
     );
     return isGiven ? null : permit;
   }
-}
-
-function nullIfRefused(error: unknown): null {
-  if (isAppError(error)) return null;
-  throw error;
 }

@@ -1,10 +1,10 @@
 import { AppError } from '../../base/app-error.ts';
-import { isErrorCode } from '../../base/error-codes.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { ContainerEvent } from '../../model/container.ts';
 import type { ObjectError } from '../../model/task-object.ts';
 import { isNodeDown } from './summaries.ts';
+import { reportedError } from '../../base/reported-error.ts';
 
 type PendingRemoval = {
   readonly engine: Engine;
@@ -58,10 +58,7 @@ export async function waitForRemoval({
   }
 }
 
-function notRemoved({ code, message, hint }: ObjectError): AppError {
-  return new AppError({
-    code: isErrorCode(code) ? code : 'AGENT_STEP_FAILED',
-    message,
-    hint: hint ?? 'the removal is retried until it succeeds',
-  });
+function notRemoved(error: ObjectError): AppError {
+  const hint = error.hint ?? 'the removal is retried until it succeeds';
+  return reportedError({ ...error, hint }, 'AGENT_STEP_FAILED');
 }

@@ -18,11 +18,11 @@ import { readUrl } from '../../engine/build/fetch-source.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Credentials, CredentialSource } from '../../os/registry-credentials.ts';
 import type { PushProgress } from '../../model/container.ts';
-import type { ProgressEvent } from '../../model/progress.ts';
 import { type Action, action } from '../action.ts';
 import { EventQueue } from '../event-queue.ts';
 import { importSettings } from './import-settings.ts';
 import { neededImages } from '../../cluster/decide/revisions.ts';
+import { layerEvent } from '../../model/image-events.ts';
 
 export const imageTransferActions: readonly Action[] = [
   action(tagImage, async ({ engine }, { name, target }) => {
@@ -116,7 +116,11 @@ async function* push(
   const id = `Image ${reference}`;
   void queue.push({ kind: 'progress', id, status: 'working', text: 'Pushing' });
   const work = engine.images
-    .push({ ...options, reference, onProgress: (one) => void queue.push(layerEvent(id, one)) })
+    .push({
+      ...options,
+      reference,
+      onProgress: (one) => void queue.push(layerEvent(id, one, textOf(one))),
+    })
     .then(
       ({ digest, sizeBytes }) => {
         void queue.push({ kind: 'progress', id, status: 'done', text: 'Pushed' });
@@ -138,15 +142,6 @@ const texts: Readonly<Record<PushProgress['status'], string>> = {
   pushed: 'Pushed',
 };
 
-function layerEvent(parentId: string, one: PushProgress): ProgressEvent {
-  const isDone = one.status === 'exists' || one.status === 'mounted' || one.status === 'pushed';
-  return {
-    kind: 'progress',
-    id: one.id,
-    parentId,
-    status: isDone ? 'done' : 'working',
-    text: one.from === undefined ? texts[one.status] : `Mounted from ${one.from}`,
-    ...(one.currentBytes === undefined ? {} : { currentBytes: one.currentBytes }),
-    ...(one.totalBytes === undefined ? {} : { totalBytes: one.totalBytes }),
-  };
+function textOf({ from, status }: PushProgress): string {
+  return from === undefined ? texts[status] : `Mounted from ${from}`;
 }

@@ -16,11 +16,12 @@ import { platformMatches, parsePlatform } from '../../engine/image/platform.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { CredentialSource } from '../../os/registry-credentials.ts';
 import type { ImageInfo, PullProgress } from '../../model/container.ts';
-import type { ChangeEvent, ProgressEvent } from '../../model/progress.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { type Action, action } from '../action.ts';
 import { EventQueue } from '../event-queue.ts';
 import { notFound } from '../not-found.ts';
 import { credentialsOf } from './image-transfers.ts';
+import { imageEvent, layerEvent } from '../../model/image-events.ts';
 
 export const imageActions: readonly Action[] = [
   action(listImages, ({ engine }) => engine.images.list()),
@@ -153,8 +154,8 @@ export async function* pullAll(
         const reason = error instanceof Error ? error.message : String(error);
         void queue.push(
           isReportedLater
-            ? progress(image.reference, 'error', 'Error')
-            : progress(image.reference, 'error', 'Error', reason),
+            ? imageEvent(image.reference, 'error', 'Error')
+            : imageEvent(image.reference, 'error', 'Error', reason),
         );
       }
     }),
@@ -191,19 +192,19 @@ async function pullOne(
       hint: `flotilla pull ${reference}`,
     });
   }
-  push(progress(reference, 'working', 'Pulling'));
+  push(imageEvent(reference, 'working', 'Pulling'));
   const id = `Image ${reference}`;
   await engine.images
     .pull({
       reference,
       platform,
       ...options,
-      onProgress: (one) => isOfLayer(one) && push(layerEvent(id, one)),
+      onProgress: (one) => isOfLayer(one) && push(layerEvent(id, one, texts[one.status])),
     })
     .catch((error: unknown) => {
       throw inDockersWords(error, reference);
     });
-  push(progress(reference, 'done', 'Pulled'));
+  push(imageEvent(reference, 'done', 'Pulled'));
 }
 
 /** Scripts tell a denied pull from other failures by these words. */
@@ -212,21 +213,6 @@ function inDockersWords(error: unknown, reference: string): unknown {
   if (!isAppError(error, 'ENGINE_PULL_DENIED') || !name.ok) return error;
   const words = `pull access denied for ${familiarName(name.value)}, repository does not exist or may require a login`;
   return new AppError({ code: error.code, message: `${words}: ${error.message}`, hint: error.hint });
-}
-
-function progress(
-  reference: string,
-  status: ProgressEvent['status'],
-  text: string,
-  details?: string,
-): ProgressEvent {
-  return {
-    kind: 'progress',
-    id: `Image ${reference}`,
-    status,
-    text,
-    ...(details === undefined ? {} : { details }),
-  };
 }
 
 const texts: Readonly<Record<PullProgress['status'], string>> = {
@@ -241,24 +227,11 @@ const texts: Readonly<Record<PullProgress['status'], string>> = {
 
 /** The events of a pull that is part of another operation, including its start and end. */
 export function layerEvents(reference: string, one: PullProgress): readonly ChangeEvent[] {
-  if (isOfLayer(one)) return [layerEvent(`Image ${reference}`, one)];
-  return [progress(reference, one.status === 'pulled' ? 'done' : 'working', texts[one.status])];
+  if (isOfLayer(one)) return [layerEvent(`Image ${reference}`, one, texts[one.status])];
+  return [imageEvent(reference, one.status === 'pulled' ? 'done' : 'working', texts[one.status])];
 }
 
 /** The start and end of the image itself are reported above. */
 function isOfLayer(one: PullProgress): boolean {
   return one.status !== 'resolving' && one.status !== 'pulled';
-}
-
-function layerEvent(parentId: string, one: PullProgress): ProgressEvent {
-  const isDone = one.status === 'exists' || one.status === 'complete' || one.status === 'pulled';
-  return {
-    kind: 'progress',
-    id: one.id,
-    parentId,
-    status: isDone ? 'done' : 'working',
-    text: texts[one.status],
-    ...(one.currentBytes === undefined ? {} : { currentBytes: one.currentBytes }),
-    ...(one.totalBytes === undefined ? {} : { totalBytes: one.totalBytes }),
-  };
 }

@@ -1,7 +1,6 @@
 import { publicationSettings, type publishUi, type UiPublication } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { parseIp } from '../../base/cidr.ts';
-import { isErrorCode } from '../../base/error-codes.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../../cluster/state/records.ts';
 import { uiSessions } from '../../model/access/ui-session.ts';
@@ -15,6 +14,7 @@ import { askProxies, problemsOf } from './proxies.ts';
 import { publishedUrl } from './published-url.ts';
 import { announceRoutes } from './routes.ts';
 import { type Update, withKeptSettings } from '../../model/kept-settings.ts';
+import { reportedError } from '../../base/reported-error.ts';
 
 type Wanted = ValueOf<typeof publishUi.body.shape>;
 
@@ -110,11 +110,8 @@ async function refuseWithoutProxy(context: ManagerContext, signal: AbortSignal):
   const asked = await askProxies(context, signal);
   const [first] = problemsOf(asked.filter((one) => one.report !== null));
   if (first === undefined) return;
-  throw new AppError({
-    code: isErrorCode(first.code) ? first.code : 'INGRESS_PROXY_FAILED',
-    message: `${asked.length > 1 ? `node ${first.node}: ` : ''}${first.message}`,
-    ...(first.hint === null ? {} : { hint: first.hint }),
-  });
+  const message = `${asked.length > 1 ? `node ${first.node}: ` : ''}${first.message}`;
+  throw reportedError({ ...first, message }, 'INGRESS_PROXY_FAILED');
 }
 
 function notPublished(): AppError {

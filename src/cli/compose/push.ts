@@ -1,5 +1,5 @@
 import { isAppError } from '../../base/app-error.ts';
-import type { ChangeEvent, ProgressEvent } from '../../model/progress.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { pushWithLogin } from '../../deploy/images.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { selectedServices } from '../../graph/selection.ts';
@@ -10,6 +10,7 @@ import { loginsOf } from '../registry-logins.ts';
 import { runChange } from '../run-change.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectOf } from './project-source.ts';
+import { imageEvent } from '../../model/image-events.ts';
 
 /** Pushes the images that the project builds, with all their tags. */
 export async function push(
@@ -76,24 +77,15 @@ async function* pushAll(
   { context, signal, ignoreFailures }: PushAllOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   for (const { name, references } of services) {
-    if (references.length === 0) yield step(name, 'done', 'Skipped');
+    if (references.length === 0) yield { kind: 'progress', id: name, status: 'done', text: 'Skipped' };
     for (const reference of references) {
       try {
         yield* pushWithLogin(reference, { client, logins: loginsOf(context.env), signal });
       } catch (error) {
         if (!isAppError(error)) throw error;
-        yield step(`Image ${reference}`, 'error', 'Error', error.message);
+        yield imageEvent(reference, 'error', 'Error', error.message);
         if (!ignoreFailures) throw error;
       }
     }
   }
-}
-
-function step(
-  id: string,
-  status: ProgressEvent['status'],
-  text: string,
-  details?: string,
-): ProgressEvent {
-  return { kind: 'progress', id, status, text, ...(details === undefined ? {} : { details }) };
 }

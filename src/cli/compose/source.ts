@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { inspectImage } from '../../api/images.ts';
 import { readRevision } from '../../api/revisions.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError, nullIfRefused } from '../../base/app-error.ts';
 import { writeProject } from '../../deploy/revisions/write-project.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 import type { CliContext } from '../context.ts';
@@ -60,10 +60,7 @@ async function tagCommands(
 ): Promise<string[]> {
   const client = await context.daemon();
   const idOf = (name: string): Promise<string | null> =>
-    client.call(inspectImage, { name }).then(
-      (image) => image.Id,
-      (error: unknown) => (isAppError(error) ? null : Promise.reject(error)),
-    );
+    client.call(inspectImage, { name }).then((image) => image.Id, nullIfRefused);
   const commands: string[] = [];
   for (const [name, image] of Object.entries(imagesByName)) {
     const [named, wanted] = await Promise.all([idOf(name), idOf(image)]);

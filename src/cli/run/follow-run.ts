@@ -1,20 +1,12 @@
 import type { RunEvent } from '../../api/runs.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
-import type { SwitchedConnection } from '../../wire/http-client.ts';
 import { encodeFrame, frameTypes } from '../../wire/frames.ts';
-import { type CliContext, ExitWith } from '../context.ts';
-import type { DetachKeys } from '../detach-keys.ts';
+import { ExitWith } from '../context.ts';
 import { type PrintModes, printModes, progressPrinter } from '../print/modes.ts';
 import type { ProgressPrinter } from '../print/progress.ts';
-import { runStreams } from '../stream-session.ts';
+import { runStreams, type StreamSession } from '../stream-session.ts';
 
-export type RunCall = {
-  readonly context: CliContext;
-  readonly connection: SwitchedConnection;
-  readonly isTty: boolean;
-  readonly isInteractive: boolean;
-  readonly outputs?: ReadonlySet<'stdout' | 'stderr'>;
-  readonly detachKeys?: DetachKeys;
+export type RunCall = Omit<StreamSession, 'onEvent'> & {
   /** Signals to this command are forwarded to the container. */
   readonly isProxying: boolean;
   /** The container is already running: signals are forwarded from the beginning. */

@@ -7,6 +7,7 @@ import type { Change } from '../../model/transaction.ts';
 import { patch } from './draft.ts';
 import { clashes, type PortBook } from './port-book.ts';
 import { asVersionOf } from './versions.ts';
+import { fnv1a } from '../../model/assignment-hash.ts';
 
 /** The host's outgoing connections and Docker use ports from here, too. */
 const ephemeralFirst = 32_768;
@@ -116,7 +117,7 @@ function choosePort(context: PortContext): TaskPort | ObjectError | null {
   const isShared = range !== null && range.first === range.last;
   const first = range?.first ?? ephemeralFirst;
   const size = (range?.last ?? ephemeralLast) - first + 1;
-  const offset = range === null ? hashOf(`${task.id}/${requested.target}/${protocol}`) % size : 0;
+  const offset = range === null ? (fnv1a(`${task.id}/${requested.target}/${protocol}`) >>> 0) % size : 0;
   let holder = '';
   const filter = {
     exceptServiceId: isShared ? service.id : undefined,
@@ -207,11 +208,4 @@ export function portRange(
     first: Number(dash < 0 ? published : published.slice(0, dash)),
     last: Number(published.slice(dash + 1)),
   };
-}
-
-function hashOf(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < text.length; index += 1)
-    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
-  return hash >>> 0;
 }

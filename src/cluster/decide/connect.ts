@@ -1,5 +1,4 @@
 import { AppError } from '../../base/app-error.ts';
-import { isErrorCode } from '../../base/error-codes.ts';
 import { isUnicastMac } from '../../model/node-network.ts';
 import type { NetworkObject, ServiceObject } from '../../model/objects.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
@@ -14,6 +13,7 @@ import { openBook } from './address-book.ts';
 import { bookChanges, hostnamesOf, takeAddresses } from './allocate.ts';
 import { patch } from './draft.ts';
 import { asVersionOf } from './versions.ts';
+import { reportedError } from '../../base/reported-error.ts';
 
 export type ContainerOnNetwork = { readonly containerId: string; readonly networkId: string };
 
@@ -89,13 +89,7 @@ export function decideConnect(view: View, wanted: Connection): Change[] {
     earlier !== undefined && isSame
       ? { ip: earlier.ip, ip6: earlier.ip6 }
       : takeAddresses({ view, book, task, requested: use });
-  if ('code' in given)
-    throw new AppError({
-      code: isErrorCode(given.code) ? given.code : 'CLUSTER_CANNOT_CONNECT',
-      message: given.message,
-      hint: given.hint ?? undefined,
-      fact: given.fact,
-    });
+  if ('code' in given) throw reportedError(given, 'CLUSTER_CANNOT_CONNECT');
   const names = [
     task.containerName,
     ...(earlier?.aliases ?? []),

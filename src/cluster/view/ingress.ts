@@ -10,7 +10,7 @@ import { isRouted, proxiedPorts, routesOf } from '../../model/ingress/routes.ts'
 import { isClosedFor, type TaskObject } from '../../model/task-object.ts';
 import { trialWeights } from '../decide/updates/canary.ts';
 import { isCurrent } from '../decide/facts.ts';
-import { knownVersions, versionOf } from '../decide/versions.ts';
+import { versionOf } from '../decide/versions.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { isAwaited, isSuccessor } from '../lower/rotation.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
@@ -23,23 +23,9 @@ export function routedServices(view: View): ServiceObject[] {
   return allOf(view, 'service').filter((one) => isRouted(one) && one.desired !== 'removed');
 }
 
-/** Those that proxies may have requests for. */
-export function routedTasks(view: View): TaskObject[] {
-  return allOf(view, 'service').flatMap((one) =>
-    knownVersions(one).some(({ spec }) => proxiedPorts(one, spec).length > 0)
-      ? tasksOfService(view, one.id)
-      : [],
-  );
-}
-
 /** Nodes of version 0.1 have no proxy. */
 export function hasProxy(view: View, nodeId: string): boolean {
   return supports(get(view, 'node', nodeId), 'routes');
-}
-
-/** What the proxy of a node serves: services sorted by ID, then the web UI. */
-export function routedFor(view: View, nodeId: string): readonly RoutedService[] {
-  return hasProxy(view, nodeId) ? allRouted(view) : [];
 }
 
 /** Every node asks for the same. */

@@ -1,6 +1,6 @@
 import { tagImage } from '../../api/image-transfers.ts';
 import { inspectImage, removeImage } from '../../api/images.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { nullIfRefused } from '../../base/app-error.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
@@ -139,9 +139,4 @@ function withServices(
   ]);
   const project: Project = { ...loaded.deployment.project, services: Object.fromEntries(entries) };
   return { ...loaded, deployment: { ...loaded.deployment, project } };
-}
-
-function nullIfRefused(error: unknown): null {
-  if (isAppError(error)) return null;
-  throw error;
 }

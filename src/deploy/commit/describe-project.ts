@@ -1,15 +1,13 @@
 import type { Client } from '../../api/client.ts';
-import { isAppError } from '../../base/app-error.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { databasesInMemory } from '../../model/data/database-server.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
 import type { CommitJob } from '../../model/git.ts';
-import type { Project } from '../../model/project.ts';
 import { namesIn } from '../../os/compose-host.ts';
 import { overrideNames } from '../../spec/discover.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
-import { projectOf } from '../revisions/change-override.ts';
+import { runningProject } from '../revisions/change-override.ts';
 import { summaryOf } from '../summary.ts';
 import { droppedInputs, type GivenInputs } from './dropped-inputs.ts';
 
@@ -27,7 +25,9 @@ export async function* describeProject(
   const files = configFiles.map((one) => one.replace(`${job.dir}/`, ''));
   const merged = job.override === undefined ? files : [...files, "the server's override file"];
   for (const text of summaryOf(project, merged)) yield { kind: 'note', text };
-  for (const name of await newInMemory(project, client)) {
+  for (const name of databasesInMemory(project)) {
+    const running = await runningProject(project.name, client);
+    if (running !== null && databasesInMemory(running).includes(name)) continue;
     const message = `the database ${name} is on a tmpfs, so a restart empties it, and backups lack it`;
     yield { kind: 'warning', message: `${message}; give it a plain volume` };
   }
@@ -50,16 +50,4 @@ export async function* describeProject(
       kind: 'warning',
       message: `${override} is deployed, although it is usually meant for laptops; to leave it out: ${update}`,
     };
-}
-
-/** Lists the databases that are on a tmpfs, and were not in the running revision. */
-async function newInMemory(project: Project, client: Client<unknown>): Promise<string[]> {
-  const names = databasesInMemory(project);
-  if (names.length === 0) return [];
-  const running = { cwd: '/', env: {}, projectName: project.name, isOfRevision: true };
-  const known = await projectOf(running, client).then(
-    databasesInMemory,
-    (error: unknown): Promise<string[]> | string[] => (isAppError(error) ? [] : Promise.reject(error)),
-  );
-  return names.filter((one) => !known.includes(one));
 }

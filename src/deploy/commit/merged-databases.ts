@@ -1,5 +1,5 @@
 import type { Client } from '../../api/client.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import type { Project } from '../../model/project.ts';
@@ -7,7 +7,7 @@ import { databaseNames, overridePath } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
-import { projectOf } from '../revisions/change-override.ts';
+import { runningProject } from '../revisions/change-override.ts';
 
 /**
  * Refuses a service of the repository that has the name of an added database, and would change that database's program
@@ -23,10 +23,7 @@ export async function refuseMergedDatabases(
       (key) => files.locate(['services', service, ...key.split('.')])?.file !== overridePath,
     );
     if (keys.length === 0) continue;
-    const running = await projectOf(
-      { cwd: '/', env: {}, projectName: project.name, isOfRevision: true },
-      client,
-    ).catch((error: unknown) => (isAppError(error) ? null : Promise.reject(error)));
+    const running = await runningProject(project.name, client);
     const added = keys.filter(
       (key) => running === null || !changingKeys(running, service).includes(key),
     );

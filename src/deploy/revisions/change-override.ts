@@ -27,6 +27,7 @@ import { downProject } from '../../api/projects.ts';
 import { scopedName } from '../../model/services/names.ts';
 import type { OverrideJob, AdditionsJob } from '../../model/source-jobs.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
+import { nullIfRefused } from '../../base/app-error.ts';
 
 /**
  * Edits the override file of an application, and deploys the running revision with it. The file is stored once the plan
@@ -130,6 +131,11 @@ export async function addToOverrideFile(
     body: { text, replaces: stored, isOfRun: true },
   });
   return { text, replaces: stored };
+}
+
+/** The project of the running revision; null if there is none, or it can't be loaded. */
+export function runningProject(projectName: string, client: Client<unknown>): Promise<Project | null> {
+  return projectOf({ cwd: '/', env: {}, projectName, isOfRevision: true }, client).catch(nullIfRefused);
 }
 
 export async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {

@@ -1,23 +1,14 @@
 import { AppError } from '../../base/app-error.ts';
 import { compilePattern } from '../../base/ignore.ts';
-import type { FileTime } from '../../os/fd-ops.ts';
+import type { NodeFacts } from '../../os/tree-facts.ts';
 
 /**
  * An entry of a file tree. Names and paths are bytes as latin1 strings, because they have no defined
  * encoding.
  */
-export type TreeNode = {
-  readonly kind: 'file' | 'dir' | 'symlink' | 'char' | 'block' | 'fifo' | 'socket';
+export type TreeNode = NodeFacts & {
   /** The path in the tree, without slashes at either end; '' is the root. */
   readonly path: string;
-  readonly mode: number;
-  readonly uid: number;
-  readonly gid: number;
-  readonly sizeBytes: number;
-  readonly modified: FileTime;
-  readonly device: { readonly major: number; readonly minor: number };
-  /** The same for all hard links of a file; null if it has only one name. */
-  readonly linkKey: string | null;
   /** A directory that an archive only mentions in the paths of other entries. */
   readonly isImplied?: boolean;
 };

@@ -46,7 +46,9 @@ export type ContainerEngineOptions = {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  /** What to mount for the source of a bind mount; by default, that path. */
   readonly hostPathOf?: (source: string) => string;
+  /** Only for tests: called before each step that changes something outside the process. */
   readonly failpoint?: Failpoint;
   /** Overrides the kernel's boot ID, to simulate a reboot. */
   readonly bootId?: string;

@@ -1,5 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
-import type { ImageConfig } from '../../model/container.ts';
+import type { ImageInfo } from '../../model/container.ts';
 import { readTextIfThere, writeFileDurable } from '../../os/files.ts';
 import {
   isRecord,
@@ -14,20 +14,11 @@ import {
 import type { JsonRecord } from '../../base/record.ts';
 
 /** The record of an image. References are canonical: `docker.io/library/nginx:latest`. */
-export type ImageRecord = {
-  readonly id: string;
-  readonly repoDigests: readonly string[];
+export type ImageRecord = Omit<ImageInfo, 'tags'> & {
   /** The lowest layer first. */
   readonly diffIds: readonly string[];
   /** All its blobs in the content store: manifest, configuration, layers. */
   readonly blobs: readonly string[];
-  readonly sizeBytes: number;
-  readonly createdMs: number;
-  readonly os: string;
-  readonly architecture: string;
-  readonly config: ImageConfig;
-  /** It came from another node. */
-  readonly isCopy?: boolean;
 };
 
 export type ImageIndexState = {

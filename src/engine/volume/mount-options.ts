@@ -2,16 +2,11 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { AppError } from '../../base/app-error.ts';
 import { errorName } from '../../os/libc.ts';
-import { mountFlags } from '../../os/mount.ts';
+import { mountFlags, type MountOptions } from '../../os/mount.ts';
 import { rootless } from '../../os/rootless/user-namespace.ts';
 
 /** The mount described by a volume's driver options; null: an ordinary directory. */
-export type VolumeMount = {
-  readonly source: string;
-  readonly type: string;
-  readonly flags: number;
-  readonly data: string;
-};
+export type VolumeMount = Omit<MountOptions, 'target'>;
 
 const flagWords: Readonly<Record<string, number>> = {
   ro: mountFlags.readOnly,

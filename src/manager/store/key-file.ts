@@ -113,13 +113,7 @@ export function dropKeys(
   };
 }
 
-type RewrapOptions = {
-  readonly disk: Disk;
-  readonly dir: string;
-  readonly opened: OpenedKeys;
-  readonly nextUnlockKey: Secret | null;
-  readonly randomBytes: (count: number) => Uint8Array;
-};
+type RewrapOptions = Omit<AddKeyOptions, 'unlockKey'> & { readonly nextUnlockKey: Secret | null };
 
 /**
  * Encrypts all keys with a new wrapping key: enables autolock (a new unlock key) or disables it (null), by

@@ -1,13 +1,11 @@
 import type { AppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
-import type { Disk } from '../../os/disk.ts';
 import type { DataKeys } from './seal.ts';
 import { SnapshotDir } from './snapshot-dir.ts';
 import type { SnapshotHead, SnapshotInfo } from './snapshot-format.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import { openBackupFile, type SnapshotWriter } from './snapshot-writer.ts';
-import { fillSpare, Wal } from './wal.ts';
-import type { SegmentReader } from './wal-segment.ts';
+import { fillSpare, Wal, type WalOptions } from './wal.ts';
 
 /**
  * Disk operations as plain values, so that another thread can execute them. Their bytes may be transferred
@@ -76,18 +74,10 @@ export type JobRunner = {
   readonly close: (done: () => void) => void;
 };
 
-export type StorageOptions = {
-  readonly disk: Disk;
-  /** The member's directory, which contains `log/` and `snapshots/`. */
-  readonly dir: string;
-  readonly clusterId: string;
-  readonly memberId: string;
-  readonly segmentSizeBytes: number;
-  readonly keys: DataKeys;
-  readonly randomBytes: (count: number) => Uint8Array;
+/** `dir`: the member's directory, which contains `log/` and `snapshots/`. */
+export type StorageOptions = WalOptions & {
   readonly monotonicMs: () => number;
   readonly snapshotChunkBytes: number;
-  readonly readSegment?: SegmentReader | undefined;
 };
 
 export const backupSlot = 'backup';

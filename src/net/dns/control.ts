@@ -1,6 +1,5 @@
 import type { Socket } from 'node:net';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { isErrorCode } from '../../base/error-codes.ts';
 import { changedChunks, chunkChanges, type Chunks } from '../../base/chunked-list.ts';
 import { changedList, keepEqual, listChanges, mappedList } from '../../base/kept-lists.ts';
 import type { LogLevel } from '../../base/log.ts';
@@ -245,18 +244,6 @@ export function replyOfError(id: number, error: unknown): Reply {
     id,
     error: { code: known.code, message: known.message, hint: known.hint ?? '' },
   };
-}
-
-export function errorOfReply(error: {
-  readonly code: string;
-  readonly message: string;
-  readonly hint: string;
-}): AppError {
-  return new AppError({
-    code: isErrorCode(error.code) ? error.code : 'BASE_INTERNAL',
-    message: error.message,
-    ...(error.hint === '' ? {} : { hint: error.hint }),
-  });
 }
 
 /** The state of 5,000 containers takes about 2 MB. */

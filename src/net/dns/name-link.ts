@@ -2,9 +2,10 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { dnsPort } from './addresses.ts';
-import { differenceOf, errorOfReply, onMessages, replyShape, sendMessage } from './control.ts';
+import { differenceOf, onMessages, replyShape, sendMessage } from './control.ts';
 import type { KnownNames, NameState, Command, Reply } from './control.ts';
 import type { ForwardedPort } from '../port-forwarder.ts';
+import { reportedError } from '../../base/reported-error.ts';
 
 type Question = Command extends infer One
   ? One extends { readonly id: number }
@@ -133,7 +134,7 @@ export class NameLink {
     const answer = this.#waiting.get(reply.id);
     this.#waiting.delete(reply.id);
     if (reply.error === null) answer?.resolve();
-    else answer?.reject(errorOfReply(reply.error));
+    else answer?.reject(reportedError(reply.error, 'BASE_INTERNAL'));
   }
 
   #inTime<T>(answer: Promise<T>, msMax: number): Promise<T> {

@@ -66,12 +66,8 @@ export type Lookup =
 
 type NameTables = (state: CheckedState, remotes: Chunks<RemoteEndpoint>) => NameTable;
 
-export function buildNameTable(state: CheckedState, remotes: Chunks<RemoteEndpoint>): NameTable {
-  return createNameTables()(state, remotes);
-}
-
 /**
- * Returns a function that does the same for one state after the other, and only changes the names of objects that
+ * Returns a function that builds the table of one state after the other, and only changes the names of objects that
  * have changed. A table is valid until the next one is built.
  */
 export function createNameTables(): NameTables {

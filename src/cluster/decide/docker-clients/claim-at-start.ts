@@ -1,8 +1,6 @@
-import { AppError } from '../../../base/app-error.ts';
-import { isErrorCode } from '../../../base/error-codes.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
-import type { ObjectError, TaskAttachment, TaskObject, TaskPort } from '../../../model/task-object.ts';
+import type { TaskAttachment, TaskObject, TaskPort } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { addressText, openBook } from '../address-book.ts';
@@ -11,6 +9,7 @@ import { takeAddresses } from '../allocate.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { PortBook } from '../port-book.ts';
 import { isReachable } from '../spans.ts';
+import { reportedError } from '../../../base/reported-error.ts';
 
 /**
  * A standalone container can be created while the one that it replaces still has its ports and fixed addresses. Out:
@@ -44,7 +43,7 @@ export function refuseLostPorts(view: View, changes: readonly Change[]): void {
     const service = get(view, 'service', task?.serviceId ?? '');
     if (task?.desired !== 'prepared' || service === undefined || !hasLostPort(book, task)) continue;
     const ports = allocatePorts(book, { service, task, isSpanning: isReachable(view, service) });
-    if (ports !== null && 'code' in ports) throw errorOf(ports);
+    if (ports !== null && 'code' in ports) throw reportedError(ports);
   }
 }
 
@@ -55,7 +54,7 @@ function claimPorts(
   const ports = allocatePorts(new PortBook(view), { ...of, isSpanning: isReachable(view, of.service) });
   if (ports !== null && !('code' in ports)) return ports;
   const message = `${of.task.containerName}: its ports belong to a container that is being removed`;
-  throw errorOf(ports ?? { code: 'CLUSTER_PORT_IN_USE', message, hint: 'try again in a moment' });
+  throw reportedError(ports ?? { code: 'CLUSTER_PORT_IN_USE', message, hint: 'try again in a moment' });
 }
 
 function claimAddresses(
@@ -77,15 +76,6 @@ function claimAddresses(
   book.used.delete(ip);
   book.used6.delete(ip6 ?? '');
   const given = takeAddresses({ view, book, task, requested: { ...use, ipv4_address: wanted.ip } });
-  if ('code' in given) throw errorOf(given);
+  if ('code' in given) throw reportedError(given);
   return { ...attachment, ...given };
-}
-
-function errorOf({ code, message, hint, fact }: ObjectError): AppError {
-  return new AppError({
-    code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
-    message,
-    hint: hint ?? undefined,
-    fact,
-  });
 }
