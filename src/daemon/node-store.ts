@@ -1,8 +1,3 @@
-import type { AppError } from '../base/app-error.ts';
-import type { Clock } from '../base/clock.ts';
-import type { Log } from '../base/log.ts';
-import type { Random } from '../base/random.ts';
-import type { Secret } from '../base/secret.ts';
 import { openStore, type OpenStoreOptions } from '../manager/store/open-store.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { wsPeers } from '../manager/store/peer-link.ts';
@@ -12,16 +7,11 @@ import { clusterLimits, laptopLimits } from '../manager/store/store-limits.ts';
 import { peerSecurity } from '../membership/managers.ts';
 import { type OwnMembership, storeDirOf } from '../membership/membership.ts';
 import type { ClusterListener } from '../server/cluster-listener.ts';
+import type { MemberOptions } from '../membership/etcd-link.ts';
 
-type NodeStoreOptions = {
-  readonly rootDir: string;
+type NodeStoreOptions = Omit<MemberOptions, 'restart'> & {
   /** null on a laptop. */
   readonly cluster: { readonly membership: OwnMembership; readonly listener: ClusterListener } | null;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
-  readonly unlockKey: Secret | null;
-  readonly onFatal: (error: AppError) => void;
 };
 
 /**

@@ -1,5 +1,3 @@
-import type { Clock } from '../base/clock.ts';
-import type { Log } from '../base/log.ts';
 import { get } from '../cluster/state/view.ts';
 import type { RefusalReason } from '../model/problems/refusals.ts';
 import { noSamples, type SampleRequest, type Samples } from '../model/samples.ts';
@@ -7,23 +5,14 @@ import type { AgentMessage, ManagerEnd, ManagerMessage } from '../wire/session.t
 import { AgentSession } from './agent-session.ts';
 import { Confirmations } from './confirmations.ts';
 import { Drains } from './drains.ts';
-import { NodeWatch } from './node-watch.ts';
+import { NodeWatch, type NodeWatchOptions } from './node-watch.ts';
 import { Outbox } from './outbox.ts';
-import type { Planner } from './planner.ts';
 import { Publisher } from './publisher.ts';
 import { type AskNodes, Responses } from './responses.ts';
 import { Sampler } from './sampler.ts';
 import { SessionGate } from './session-gate.ts';
-import type { ClusterStore } from './store/store.ts';
 
-type DispatchOptions = {
-  readonly store: ClusterStore;
-  readonly planner: Planner;
-  readonly clock: Clock;
-  readonly log: Log;
-  /** See `NodeWatch`. */
-  readonly reachedNodes?: (() => readonly number[]) | undefined;
-};
+type DispatchOptions = Omit<NodeWatchOptions, 'heardMs'>;
 
 const earlyMessagesMax = 16;
 

@@ -16,7 +16,7 @@ const checkMs = 500;
 /** After this long without a check, the leader itself has stalled, and nodes may have given up their sessions. */
 const stallMs = 1_500;
 
-type NodeWatchOptions = {
+export type NodeWatchOptions = {
   readonly store: ClusterStore;
   readonly planner: Planner;
   readonly clock: Clock;

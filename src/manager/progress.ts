@@ -27,6 +27,8 @@ import { ProgressReporter, type Scope } from './progress-reporter.ts';
 import { withOutput } from '../cluster/decide/revisions/failure-output.ts';
 import { causeAndDetails } from '../model/revisions/deployment-record.ts';
 import { placingEvents } from './placing-progress.ts';
+import { reportedError } from '../base/reported-error.ts';
+import { problemAt } from '../base/refusal.ts';
 
 type Parts = {
   readonly store: Pick<ClusterStore, 'view' | 'watch'>;
@@ -181,16 +183,10 @@ function reasonOf({
   readonly task: TaskObject;
   readonly error: ObjectError;
 }): Diagnostic {
-  return {
-    severity: 'error',
-    code: isErrorCode(error.code) ? error.code : 'CLUSTER_TASK_FAILED',
-    message: error.message,
-    ...(error.hint === null ? {} : { hint: error.hint }),
-    ...(error.fact && { fact: error.fact }),
-    line: 0,
-    column: 0,
-    path: `services.${task.serviceName}${keysOfErrors[error.code] ?? ''}`,
-  };
+  return problemAt(
+    `services.${task.serviceName}${keysOfErrors[error.code] ?? ''}`,
+    reportedError(error),
+  );
 }
 
 /** The keys of a service that errors of the engine are about. */

@@ -53,7 +53,7 @@ test('the remembered options are printed without the stored secrets', async () =
     profiles: [],
     options: { migrateCommand: 'migrate hunter22 new' },
   });
-  expect(seen.text).toBe("Remembered options of shop: --migrate-command 'migrate *** new'\n");
+  expect(seen.text).toBe("Deploy options of shop: --migrate-command 'migrate *** new'\n");
 });
 
 test('`constructor` is no variable of the shell', async () => {

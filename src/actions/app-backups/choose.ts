@@ -1,5 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { nullIfRefused } from '../../base/app-error.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { partIn } from '../../model/backups/data-alone.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
@@ -164,8 +164,7 @@ function presentOf({ context }: Command, project: string): Pick<Manifest, 'deplo
   try {
     return applicationData(context.queries.view(), project);
   } catch (error) {
-    if (isAppError(error)) return null;
-    throw error;
+    return nullIfRefused(error);
   }
 }
 

@@ -62,17 +62,8 @@ export async function confineDeployment<
     ownDir !== undefined &&
     isWithin(projectDirOf(given), value) &&
     !isWithin(ownDir, value);
-  const isOfOther = ({ kind, value }: Missing): boolean =>
-    kind === 'volume' &&
-    parts.queries
-      .all('volume')
-      .some((one) => one.name === value && (one.projectName ?? project.name) !== project.name);
   refuseMissing(project.name, [
-    ...reach.missing(needs).map((one) => ({
-      ...one,
-      outsideOf: isOfProject(one) ? ownDir : undefined,
-      isOfOther: isOfOther(one),
-    })),
+    ...reach.missing(needs).map((one) => (isOfProject(one) ? { ...one, outsideOf: ownDir } : one)),
     ...names.flatMap((name) =>
       reach.excessOfJoined(name, names).map((one) => ({ ...one, path: `services.${name}` })),
     ),

@@ -57,7 +57,9 @@ export class Reach {
   /** Images are left to images.ts. */
   missing(needs: readonly Need[]): Missing[] {
     return needs.flatMap(({ path, ...wanted }) =>
-      wanted.kind === 'image' ? [] : this.#lacking(wanted).map((one) => ({ ...one, path })),
+      wanted.kind === 'image'
+        ? []
+        : this.#lacking(wanted).map((one) => ({ ...one, path, isOfOther: this.#isOfOther(one) })),
     );
   }
 
@@ -228,6 +230,12 @@ export class Reach {
       .all('service')
       .filter((one) => one.projectName !== this.#projectName)
       .flatMap((one) => routesRule(one.spec['x-ingress'], place).map(({ value }) => value)));
+  }
+
+  #isOfOther({ kind, value }: Permit): boolean {
+    const found =
+      kind === 'volume' ? this.#queries.all('volume').find((one) => one.name === value) : null;
+    return found?.projectName != null && !this.#isOwn(found.projectName);
   }
 
   #isOwn(projectName: string | null): boolean {

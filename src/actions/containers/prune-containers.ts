@@ -2,13 +2,9 @@ import { hasLabel } from '../../model/has-label.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { ManagerContext } from '../context.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
+import type { PruneFilters } from '../../model/image-facts.ts';
 
-export type ContainerFilters = {
-  /** Only containers created before this time. */
-  readonly untilMs: number | null;
-  readonly labels: readonly string[];
-  readonly withoutLabels: readonly string[];
-};
+export type ContainerFilters = Omit<PruneFilters, 'areAll'>;
 
 /**
  * Removes stopped standalone containers. Containers of applications are kept: their services would create

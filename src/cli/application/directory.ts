@@ -10,7 +10,7 @@ import { namesIn } from '../../os/compose-host.ts';
 import { resolvedPath } from '../../os/sync-files.ts';
 import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
 import { isTopOfCheckout } from './links.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { nullIfRefused } from '../../base/app-error.ts';
 
 /**
  * The nearest directory with a compose file or a repository, or else the current one. It never climbs to the home
@@ -47,8 +47,7 @@ export function nameOfVariable(context: CliContext, projectDirectory: string): s
     const { projectName } = findProject(context, { projectDirectory }).input;
     return projectName?.isExplicit === true ? projectName.name : null;
   } catch (error) {
-    if (isAppError(error)) return null;
-    throw error;
+    return nullIfRefused(error);
   }
 }
 

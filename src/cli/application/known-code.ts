@@ -23,11 +23,7 @@ export async function knownCodeOf(
 }
 
 /** Names the options that a deployment of the application gets, if it has any. Its stored secrets are hidden. */
-export async function noteOptions(
-  context: CliContext,
-  project: string,
-  code: KnownCode & { readonly isDryRun?: boolean },
-): Promise<void> {
+export async function noteOptions(context: CliContext, project: string, code: KnownCode): Promise<void> {
   const { buildCommand, startCommand, migrateCommand } = code.options ?? {};
   const hasCommand = [buildCommand, startCommand, migrateCommand].some(Boolean);
   const stored = hasCommand
@@ -38,8 +34,7 @@ export async function noteOptions(
     (shown, one) => shown.replaceAll(one, '***'),
     flagsOf(code).join(' '),
   );
-  if (line !== '')
-    note(context, `${code.isDryRun === true ? 'Options' : 'Remembered options'} of ${project}: ${line}`);
+  if (line !== '') note(context, `Deploy options of ${project}: ${line}`);
 }
 
 /** Writes options as the words of `deploy`. */

@@ -1,5 +1,5 @@
 import { readHistory } from '../../api/history.ts';
-import { getStatus } from '../../api/status.ts';
+import { getStatus, type ClusterStatus } from '../../api/status.ts';
 import { text, timeFlag, usage, wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -57,12 +57,7 @@ export async function printStatus(
     if (format !== 'json' && history?.series.length) await context.out.write(past);
     throw error;
   });
-  if (format !== 'json')
-    await noteTarget(
-      context,
-      project,
-      status.applications.map((one) => one.name),
-    );
+  if (format !== 'json') await noteTarget(context, project, status);
   await context.out.write(
     format === 'json'
       ? `${JSON.stringify({ ...status, history })}\n`
@@ -75,16 +70,15 @@ export async function printStatus(
 async function noteTarget(
   context: CliContext,
   given: string | undefined,
-  deployed: readonly string[],
+  status: ClusterStatus,
 ): Promise<void> {
   const { machine } = await context.daemon();
   if (machine === undefined && remoteContextNames(context.env).length === 0) return;
   const project = given ?? findLink(context)?.application;
   const title = machine?.title ?? 'this machine';
   if (project == null) return note(context, `On ${title}`);
-  const link = deployed.includes(project)
-    ? `deploys ${project}`
-    : `is linked to ${project}, which is not deployed`;
+  const isDeployed = status.applications.some((one) => one.name === project);
+  const link = isDeployed ? `deploys ${project}` : `is linked to ${project}, which is not deployed`;
   note(context, given === undefined ? `On ${title}; this checkout ${link}` : `${given} on ${title}`);
   await noteOptions(context, project, await knownCodeOf(context, project));
 }

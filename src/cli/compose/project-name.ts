@@ -1,7 +1,7 @@
 import { listContainers } from '../../api/containers.ts';
 import { readOverride } from '../../api/revisions.ts';
 import { listServices } from '../../api/services.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, nullIfRefused } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { nearestWord } from '../../base/nearest.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
@@ -202,13 +202,9 @@ export async function warnIfUnknown(
   const client = await context.daemon();
   if ((await client.call(listContainers, { project: name, all: true })).length > 0) return;
   const { listJobs } = await import('../../api/schedules.ts');
-  const all = await Promise.all([client.call(listServices, {}), client.call(listJobs, {})]).catch(
-    (error: unknown) => {
-      // A worker has no lists.
-      if (isAppError(error)) return null;
-      throw error;
-    },
-  );
+  // A worker has no lists.
+  const lists = Promise.all([client.call(listServices, {}), client.call(listJobs, {})]);
+  const all = await lists.catch(nullIfRefused);
   const names = all?.flat().map((one) => one.projectName);
   if (names === undefined || names.includes(name)) return;
   const nearest = nearestWord(name, names);

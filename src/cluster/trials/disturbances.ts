@@ -5,13 +5,13 @@ import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { usedServices } from '../../model/services/used-services.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { isLeaving } from '../decide/facts.ts';
-import { changedSince } from '../decide/releases/begin-release.ts';
+import { changedSince, deployedServices } from '../decide/releases/begin-release.ts';
 import type { RunningTrial } from '../decide/releases/running-trial.ts';
 import { isOneOff } from '../decide/run-once.ts';
 import { writtenData } from '../decide/updates/opened-data.ts';
 import { dependenciesOf } from '../problems/causes.ts';
 import { outagesOf } from '../problems/outages.ts';
-import { allOf, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { allOf, get, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { isReliable, stateOf } from '../view/remote-tasks.ts';
 import { beginningOf } from '../../model/revisions/trial.ts';
@@ -132,12 +132,8 @@ export function containersOf(view: View, { id }: ServiceObject): TaskObject[] {
 
 /** The services of an application that are meant to keep running. */
 function serversOf(view: View, projectName: string): ServiceObject[] {
-  return servicesOfProject(view, projectName).filter(
-    (one) =>
-      one.run === undefined &&
-      one.desired !== 'removed' &&
-      !hasTriggers(one.spec) &&
-      !isOneOff(view, one),
+  return deployedServices(view, projectName).filter(
+    (one) => !hasTriggers(one.spec) && !isOneOff(view, one),
   );
 }
 

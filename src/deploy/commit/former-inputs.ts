@@ -1,6 +1,6 @@
 import type { Client } from '../../api/client.ts';
 import { copyFromContainer, listContainers } from '../../api/containers.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, nullIfRefused } from '../../base/app-error.ts';
 import { compileIgnore, isIgnored, readIgnoreFile } from '../../base/ignore.ts';
 import { inputsOf } from '../../init/guess-inputs.ts';
 import { assumedInputs, hasSameRules } from '../../init/kept-guesses.ts';
@@ -31,10 +31,7 @@ export async function formerInputs(
   if (hasSameRules(folder, running, options)) return assumedInputs(folder, running, options);
   const isChanged = (...keys: readonly string[]): boolean =>
     ['dir', ...keys].some((one) => application.changedOptions.includes(one));
-  const found = await inputsInContainer(running, application, options).catch((error: unknown) => {
-    if (isAppError(error)) return null;
-    throw error;
-  });
+  const found = await inputsInContainer(running, application, options).catch(nullIfRefused);
   // Django may migrate in its start command.
   const hasOtherStart = isChanged(
     'startCommand',

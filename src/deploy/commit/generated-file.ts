@@ -83,13 +83,14 @@ export async function* withGeneratedFile(
     ...notes,
     'This file is used. To keep and change it, run flotilla init in the repository:',
     indented(compose, '    '),
-    ...(source.origin !== 'push' ||
-    writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
-      ? []
-      : [
-          `To give it a domain, an admin can run: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,
-        ]),
   ];
+  if (
+    source.origin === 'push' &&
+    !writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
+  )
+    lines.push(
+      `An admin can give it a domain: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,
+    );
   if (withoutInputs(compose) !== withoutInputs(former))
     for (const text of lines) yield { kind: 'note', text };
   const known = [

@@ -2,19 +2,16 @@ import type { ImageReference } from '../../base/image-reference.ts';
 import { familiarText, referenceText } from '../../base/image-reference.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { retryAfterMs } from '../../base/failure.ts';
-import type { Clock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import type { Log } from '../../base/log.ts';
-import type { Random } from '../../base/random.ts';
 import { acceptedManifests } from './manifest.ts';
 import type { Descriptor } from './manifest.ts';
 import { errorName } from '../../os/libc.ts';
-import type { CredentialSource } from '../../os/registry-credentials.ts';
 import { endpointsOf } from './registry-endpoints.ts';
-import type { Endpoint, RegistrySettings } from './registry-endpoints.ts';
+import type { Endpoint } from './registry-endpoints.ts';
 import { isBusy, isSuccess, isTemporary, readBody, readReason, withReason } from './registry-http.ts';
 import type { RegistryRequest, RegistryResponse } from './registry-http.ts';
-import { openRegistryRequests } from './registry-requests.ts';
+import { openRegistryRequests, type RequestOptions } from './registry-requests.ts';
 
 export type ManifestResponse = {
   readonly body: Buffer;
@@ -58,13 +55,7 @@ export type RegistryClient = {
   readonly close: () => void;
 };
 
-export type RegistryOptions = {
-  readonly settings: RegistrySettings;
-  readonly credentials: CredentialSource;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
-};
+export type RegistryOptions = RequestOptions & { readonly log: Log };
 
 /** `what` is the path below the repository. */
 type Read = Omit<RegistryRequest, 'url'> & { readonly what: string };

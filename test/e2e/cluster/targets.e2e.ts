@@ -102,12 +102,14 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     expect(await sh('plain', 'flotilla deploy --dry-run --port 81')).toMatch(/The plan for .*web.*81/s);
     await sh('plain', 'flotilla deploy --dry-run --with postgres');
     await sh('plain', 'flotilla override show', 1);
-    expect(await sh('plain', 'flotilla app rm -f')).toContain('Remembered options');
+    expect(await sh('plain', 'flotilla app rm -f')).toContain('Deploy options of plain');
   });
 
   test('a change names its machine and the remembered options', async () => {
     for (const line of ['env set B=1', 'app scale db=1'])
-      expect(await sh('store', `flotilla ${line}`)).toMatch(/^store on prod\nRemembered.*--trial 0s\n/);
+      expect(await sh('store', `flotilla ${line}`)).toMatch(
+        /^store on prod\nDeploy options.*--trial 0s\n/,
+      );
     expect(await sh('.', 'cp -r store moved; cd moved; flotilla env set B=1')).toMatch(
       /^store on this machine/,
     );

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { afterAll, expect, test } from 'vitest';
 import { needDebian } from '../programs.ts';
 import { laptopOf } from './laptop.ts';
@@ -49,8 +50,10 @@ test('a one-line change takes at most 20 lines, without the generated file, and 
   expect(dry).toMatch(/can't know whether the build gives .*web/);
 }, 240_000);
 
-test('a dry run shows a generated file that would change, and remembers no option', async () => {
-  expect(await notes.ok('deploy --dry-run --port 81')).toMatch(/ {4}services:[^]*^Options of notes/m);
+test('a dry run shows a generated file that would change, and its options', async () => {
+  expect(await notes.ok('deploy --dry-run --port 81')).toMatch(
+    / {4}services:[^]*^Deploy options of notes/m,
+  );
 });
 
 test('a file that is not sent gets the hint --include', async () => {
@@ -86,6 +89,17 @@ test('a run names a service that stays scaled to 0', async () => {
   await api.ok('app scale web=0');
   expect(await api.ok('deploy')).toContain('web stays scaled to 0');
   await api.ok('app scale -p api web=1');
+}, 120_000);
+
+test("a run names the colleague's commit that it replaces", async () => {
+  for (const name of ['Ada', 'Bob']) {
+    const author = ['-c', `user.name=${name}`, '-c', 'user.email=team@example.com'];
+    execFileSync('git', [...author, 'commit', '--allow-empty', '-qm', `Work of ${name}`], {
+      cwd: api.dir,
+    });
+    const isNamed = /Commit \w+ of Ada is replaced: Work of Ada/.test(await api.ok('deploy'));
+    expect(isNamed).toBe(name === 'Bob');
+  }
 }, 120_000);
 
 test('a refusal names the service, and the second attempt repeats no warning', async () => {

@@ -26,7 +26,6 @@ import { checkName } from '../../application/check-name.ts';
 import { checkOrigin, rememberOrigin } from '../../application/check-origin.ts';
 import { checkPart } from '../../application/check-part.ts';
 import { knownCodeOf, noteOptions } from '../../application/known-code.ts';
-import { orNull } from '../../application/or-null.ts';
 import { otherTargetNotes } from '../../application/other-target.ts';
 import { note } from '../../remote/announce.ts';
 import { acceptIncluded, checkIncluded, includedPaths } from './included-paths.ts';
@@ -74,7 +73,6 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     profiles: listed('profile'),
     inputs: runInputsOf(parsed, context),
   };
-  const isDryRun = options['dryRun'] === true;
   const named = listed('file');
   const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
   const checkout = await targetOf(context, options, isGenerating ? [] : named);
@@ -113,7 +111,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   await checkPart(context);
   await checkName(context, checkout, { code, known });
   const origin = await checkOrigin(context, checkout, { ...known, nextDir: code.options.dir });
-  await noteOptions(context, project, { ...code, isDryRun });
+  await noteOptions(context, project, code);
   checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
@@ -122,7 +120,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   for (const text of warnings)
     await context.err.write(`warning: ${plainLine(forShell(context, text))}\n`);
   const envFiles = textList(options['envFile']);
-  if (isDryRun)
+  if (options['dryRun'] === true)
     return (await import('./dry-run.ts')).printDryRun(context, checkout, { ...order, envFiles });
   if (envFiles.length > 0) await (await import('./supply.ts')).storeEnvFiles(context, project, envFiles);
   if (included !== undefined) acceptIncluded(context, checkout, included);
@@ -139,22 +137,13 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     isGranted: options['grant'] === true,
   });
   if (origin !== null) await rememberOrigin(context, project, origin);
-  await context.out.write(forShell(context, successText(project, end)));
-  if (end.urls.length + end.ports.length === 0) {
-    const who =
-      (await isDeployer(await context.daemon()).catch(orNull)) === true ? ', ask an admin to run' : '';
-    await context.out.write(
-      forShell(context, `To give it an address${who}: flotilla domain add DOMAIN -p ${project}\n`),
-    );
-  }
+  const needsAdmin = await isDeployer(await context.daemon()).catch(() => false);
+  await context.out.write(forShell(context, successText(project, end, needsAdmin)));
   if (end.isFirst === true) await showLastLines(context, project);
-  if (machine !== undefined) return;
-  const isInDoubt = otherTargets.length > 0 && checkout.server.source === 'default';
-  note(
-    context,
-    `${project} runs on this machine${isInDoubt ? `. To remove it: flotilla --context default app rm -p ${project}` : ''}`,
-  );
-  if (isInDoubt) for (const line of otherTargets) note(context, line);
+  if (machine === undefined) note(context, `${project} runs on this machine`);
+  if (checkout.server.source !== 'default' || machine !== undefined || otherTargets.length === 0) return;
+  const toRemove = `To remove it here: flotilla --context default app rm -p ${project}`;
+  for (const line of [toRemove, ...otherTargets]) note(context, line);
 }
 
 /** Starts another run whenever the user has supplied what the last one lacked. Errors: DAEMON_GIT_FAILED. */
@@ -194,12 +183,15 @@ function pathInCheckout(path: string, { directory }: Checkout): string {
   return inside;
 }
 
-function successText(project: string, { revision, urls, ports, host, run }: RunEnd): string {
+function successText(project: string, end: RunEnd, needsAdmin: boolean): string {
+  const { revision, urls, ports, host, run } = end;
+  const toAdd = `${needsAdmin ? ', ask an admin to run' : ''}: flotilla domain add DOMAIN -p ${project}`;
   const caveat = run.message === undefined ? '' : `, but ${run.message}`;
   const addresses = [...urls, ...ports.map(({ service, port }) => `${host}:${port} (${service})`)];
   return [
     `Deployed ${project}${revision === undefined ? '' : ` as revision ${revision}`}${caveat}`,
     ...addresses.map((one) => `  ${one}`),
+    ...(addresses.length > 0 ? [] : [`To give it an address${toAdd}`]),
   ]
     .map((line) => `${plainLine(line)}\n`)
     .join('');

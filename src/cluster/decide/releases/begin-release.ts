@@ -157,7 +157,7 @@ export function scaleByHand(view: View, projectName: string): Record<string, num
   return Object.fromEntries(scaled.map((one) => [one.name, one.replicas]));
 }
 
-function deployedServices(view: View, projectName: string): ServiceObject[] {
+export function deployedServices(view: View, projectName: string): ServiceObject[] {
   return servicesOfProject(view, projectName).filter(
     (one) => one.run === undefined && one.desired !== 'removed',
   );

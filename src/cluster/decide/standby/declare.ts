@@ -14,24 +14,17 @@ import {
   type StandbyPolicy,
   standbyProblem,
 } from '../../../model/standby/policy.ts';
-import type { Change } from '../../../model/transaction.ts';
 import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { put } from '../draft.ts';
-import { problem } from '../stack-objects.ts';
+import { problem, type Resolved } from '../stack-objects.ts';
 import { pathsOf, projectDirsOf, readMounts } from '../../../model/data/mount-kinds.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
-
-type Volumes = {
-  readonly ids: ReadonlyMap<string, string>;
-  readonly changes: readonly Change[];
-  readonly diagnostics: readonly Diagnostic[];
-};
 
 /**
  * Gives the volumes of a deployment the label for `x-standby`, or takes it away. Unlike the rest of its definition,
  * that can change while a volume exists. In: the volumes by key, and the changes that create them.
  */
-export function withStandby(view: View, project: Project, volumes: Volumes): Volumes {
+export function withStandby(view: View, project: Project, volumes: Resolved): Resolved {
   const [changes, diagnostics] = [[...volumes.changes], [...volumes.diagnostics]];
   for (const [key, id] of volumes.ids) {
     const definition = project.volumes?.[key] ?? {};
