@@ -56,3 +56,12 @@ test('a service gets a network of its own unless it names one, and loses it with
   await run('service rm web proxy');
   expect(await networks()).toBe('front');
 });
+
+test('adding a limit that the file has already replaces no container', async () => {
+  const { run, write, running } = await published();
+  write({ web: { image, ulimits: { nofile: 512 } } });
+  await run(deploy);
+  const before = running().map((one) => one.id);
+  await run('service update --ulimit-add nofile=512 app_web');
+  expect(running().map((one) => one.id)).toEqual(before);
+});

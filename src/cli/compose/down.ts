@@ -7,7 +7,7 @@ import { pauseBefore } from '../pause.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { withoutOrphans } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
-import { containersOf } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import { type RemovedProject, removedProjectOf } from './project-name.ts';
 import { secondsFlag, wordOf } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
@@ -35,14 +35,25 @@ export async function down(
     await confirmMachine(context, `Delete the volumes of ${project.name}`);
   }
   if (flags.stack === undefined && flags.dryRun !== true) await pauseForStack(context, project.name);
+  // Docker Compose leaves the services of inactive profiles alone, so they keep their volumes.
+  const inactive = withVolumes && isWhole ? (project.inactiveNames ?? []) : [];
+  const spared = inactive.length > 0 ? await withOneOffs(client, project, inactive) : [];
+  const isSpared = (volume: string): boolean => spared.some((one) => one.mounts.includes(volume));
+  const volumes = project.resources?.volumes ?? [];
+  for (const name of volumes.filter(isSpared))
+    await context.err.write(
+      `warning: volume ${name} stays, because a service of an inactive profile uses it\n`,
+    );
   const selection = {
     services,
     volumes: options['volumes'] === true,
     removeOrphans: options['removeOrphans'] === true || flags.areOrphansRemoved === true,
     graceMs: secondsFlag('--timeout', options['timeout']),
     knownServices: project.serviceNames,
-    ...ownResources(project, { services, withVolumes, withImages: rmi === 'all' }),
-    ...(isUnsure ? { knownVolumes: [] } : {}),
+    ...ownResources(project, { services, withImages: rmi === 'all' }),
+    ...(withVolumes && (isUnsure || project.resources !== null)
+      ? { knownVolumes: volumes.filter((one) => !isSpared(one)) }
+      : {}),
     ...dryRunOf(flags),
   };
   const remove = (body: typeof selection & { readonly rmi: typeof rmi }): Promise<void> => {
@@ -53,9 +64,7 @@ export async function down(
       call: (signal) => client.events(downProject, { project: project.name, body }, signal),
     });
   };
-  // Docker Compose leaves the services of inactive profiles alone, so they keep their anonymous volumes.
-  const inactive = withVolumes && isWhole && flags.dryRun !== true ? (project.inactiveNames ?? []) : [];
-  if (inactive.length > 0 && (await containersOf(client, project, inactive)).length > 0)
+  if (spared.length > 0 && flags.dryRun !== true)
     await remove({ ...selection, services: inactive, volumes: false, rmi: null });
   await remove({ ...selection, rmi });
   if (project.hasProviders === true)
@@ -76,19 +85,17 @@ function ownResources(
   { resources }: RemovedProject,
   options: {
     readonly services: readonly string[];
-    readonly withVolumes: boolean;
     readonly withImages: boolean;
   },
 ) {
   if (resources === null) return {};
-  const { volumes, externalNetworks, images } = resources;
-  const { services, withVolumes, withImages } = options;
+  const { externalNetworks, images } = resources;
+  const { services, withImages } = options;
   const knownImages = Object.entries(images).flatMap(([service, image]) =>
     services.length === 0 || services.includes(service) ? [image] : [],
   );
   return {
     ...(withImages ? { knownImages } : {}),
-    ...(withVolumes ? { knownVolumes: volumes } : {}),
     ...(externalNetworks.length > 0 ? { externalNetworks } : {}),
   };
 }

@@ -7,7 +7,7 @@ import type { CliContext } from '../context.ts';
 import { readDockerConfig } from '../docker-config.ts';
 import { readEnvFile, variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
-import { hostsOf, read, ulimitsOf } from '../service/read-flag.ts';
+import { hostsOf, read, withUlimits } from '../service/read-flag.ts';
 import { gpuRequest } from './gpu-flag.ts';
 import { longMount, volumeMount } from './mount-flag.ts';
 import { networksOf } from './network-flags.ts';
@@ -133,7 +133,7 @@ export function resourcesOf(
     oom_score_adj: number('oom-score-adj', options['oomScoreAdj']),
     pids_limit: number('pids-limit', options['pidsLimit']),
     shm_size: bytesOf('shm-size', options['shmSize']),
-    ulimits: ulimits && ulimitsOf(ulimits),
+    ulimits: ulimits && withUlimits({}, ulimits),
     devices: list(options['device'])?.map((one) => read('device', one, parseDeviceShort)),
     device_cgroup_rules: list(options['deviceCgroupRule']),
   };

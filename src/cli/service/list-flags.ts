@@ -5,7 +5,7 @@ import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
 import { longMount } from '../run/mount-flag.ts';
 import { networkOf } from '../run/network-flags.ts';
-import { fileOf, hostsOf, portsNamedBy, portsOf, ulimitsOf } from './read-flag.ts';
+import { fileOf, hostsOf, portsNamedBy, portsOf, withUlimits } from './read-flag.ts';
 import { deployOf } from './single-flags.ts';
 
 export type ListChange = (
@@ -137,7 +137,7 @@ export const listFlags: readonly ListFlag[] = [
     name: 'ulimit',
     value: 'ulimit',
     about: 'ulimit option',
-    add: (values, { ulimits }) => ({ ulimits: { ...ulimits, ...ulimitsOf(values) } }),
+    add: (values, { ulimits }) => ({ ulimits: withUlimits(ulimits, values) }),
     remove: (names, { ulimits }) => ({ ulimits: without(ulimits, names) }),
   },
 ];

@@ -98,7 +98,16 @@ export function hostsOf(flag: string, given: readonly string[]): readonly string
   throw usage(`--${flag}: ${parsed.message}`);
 }
 
-export function ulimitsOf(given: readonly string[]): NonNullable<Service['ulimits']> {
-  const limits = given.map((one) => read('ulimit', one, parseUlimit));
-  return Object.fromEntries(limits.map(({ name, soft, hard }) => [name, { soft, hard }]));
+/** Adds limits. One that is there already keeps its spelling, so that no container is replaced for it. */
+export function withUlimits(
+  present: Service['ulimits'],
+  given: readonly string[],
+): NonNullable<Service['ulimits']> {
+  const limits = given
+    .map((one) => read('ulimit', one, parseUlimit))
+    .filter(({ name, soft, hard }) => present?.[name] !== soft || soft !== hard);
+  return {
+    ...present,
+    ...Object.fromEntries(limits.map(({ name, soft, hard }) => [name, { soft, hard }])),
+  };
 }

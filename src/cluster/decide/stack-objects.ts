@@ -65,10 +65,12 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
     deployment: { project, options: asked, run },
     idGenerator,
   } = context;
-  const isPartial = asked.services.length > 0;
-  // A one-off container is no reason to replace its dependencies for a network.
+  const isPartial = asked.services.length > 0 || asked.noRecreate;
+  // The services that may be replaced for a network. A one-off container is no reason to replace its dependencies.
   const selected =
-    run === undefined ? select(project, { ...asked, withDependencies: !asked.noDeps }).all : [];
+    run === undefined && !asked.noRecreate
+      ? select(project, { ...asked, withDependencies: !asked.noDeps }).all
+      : [];
   const ids = new Map<string, string>();
   const changes: Change[] = [];
   const diagnostics: Diagnostic[] = [];
@@ -136,7 +138,7 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
       (one) => one.projectName !== project.name || !selected.includes(one.name),
     );
     if (existing !== undefined && isPartial && unnamed.length > 0) {
-      const hint = 'to apply the change, deploy the whole application';
+      const hint = `to apply the change, deploy the whole application${asked.noRecreate ? ' without --no-recreate' : ''}`;
       diagnostics.push(networkWarning(key, `network ${name} has changed, but stays as it is`, hint));
       ids.set(key, existing.id);
       continue;

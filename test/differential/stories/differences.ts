@@ -4,8 +4,9 @@ import { containersOf, type Finding, servicesIn, type Turn } from './turn.ts';
 
 export type Difference = Finding & { readonly docker: string; readonly ours: string };
 
-const pairs = (values: object): string =>
+const pairs = (values: object, leftOut = ''): string =>
   Object.entries(values)
+    .filter(([key]) => key !== leftOut)
     .map((one) => one.join('='))
     .join(' ');
 
@@ -13,8 +14,8 @@ const pairs = (values: object): string =>
 const aspects: Readonly<Record<string, (one: Container, before: Scene) => string>> = {
   state: (one) => one.state,
   variables: (one) => pairs(one.variables),
-  files: ({ files: { '/tmp/copied': _, ...files } }) => pairs(files),
-  data: ({ data: { '/scratch': _, ...data } }) => pairs(data),
+  files: (one) => pairs(one.files, '/tmp/copied'),
+  data: (one) => pairs(one.data, '/scratch'),
   settings: (one) => (one.state === 'serving' ? pairs(one.settings) : ''),
   networks: (one) => (one.state === 'serving' ? networksOf(one) : ''),
   identity: (one, before) => {

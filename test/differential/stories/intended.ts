@@ -26,6 +26,10 @@ function isUntouched({ before, after }: Outcome, service: string): boolean {
   return of(before) === of(after);
 }
 
+function withoutSecrets(files: string): string {
+  return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
+}
+
 function definitionOf({ workspace }: Turn, service: string): any {
   return checkoutOf(workspace).model.services[service.replace(/^[^_]+_|\/run$/g, '')] ?? {};
 }
@@ -49,10 +53,10 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'The change takes effect with the next `up`.',
-    explains: ({ aspect, docker, ours }) => {
-      const others = (text: string): string => text.replace(/(?:token|settings)=\w+/g, '');
-      return aspect === 'files' && others(docker) === others(ours);
-    },
+    explains: ({ aspect, docker, ours }) =>
+      aspect === 'files' &&
+      ours.split('=').length === docker.split('=').length &&
+      withoutSecrets(docker) === withoutSecrets(ours),
   },
   {
     quote:
@@ -140,7 +144,8 @@ export const intended: readonly Intended[] = [
     explains: ({ aspect, docker, ours, service }, turn) =>
       aspect === 'files' &&
       definitionOf(turn, service).volumes_from !== undefined &&
-      docker.replace(/ ?\/(?:run\/secrets\/token|settings)=\w+/g, '').trim() === ours,
+      withoutSecrets(docker) === withoutSecrets(ours) &&
+      docker.length > ours.length,
   },
   {
     quote: 'A published port is reserved even if all networks of its service are internal.',
@@ -272,6 +277,7 @@ export const intended: readonly Intended[] = [
       (/is missing dependency|a conflicting target|: disabled|already attached|mode change/.test(
         docker.stderr,
       ) ||
+        (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
   },
   {

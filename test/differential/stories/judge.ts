@@ -4,7 +4,7 @@ import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
-import type { Reference } from './reference.ts';
+import type { Outcome, Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
 import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf } from './turn.ts';
@@ -108,8 +108,13 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
+  // If only one engine has refused a change, they have other versions to return to.
+  const hasOtherPast =
+    turn.step.includes('rollback') &&
+    former.some((one) => differencesOf(one).some(({ aspect }) => aspect === 'exit'));
   const isCompared = (one: Finding): boolean =>
-    (isComparable(turn) && isTelling(one, turn)) || (isRefused && one.aspect === 'exit');
+    (isComparable(turn) && !hasOtherPast && isTelling(one, turn)) ||
+    (isRefused && one.aspect === 'exit');
   // Once the engines have parted, their volumes may have other marks for good.
   const hasParted = former.some((one) =>
     differencesOf(one).some(({ aspect }) => /^(?:state|volumes|data)$/.test(aspect)),
@@ -119,8 +124,17 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       isCompared(one) &&
       !isFaultOfDocker(one, turn) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
+      !(/^(?:files|scratch)$/.test(one.aspect) && hasOtherLife(one.service, [...former, turn])) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
+}
+
+/** Whether an earlier step has given the service a new container on only one engine, and none since on both. */
+function hasOtherLife(service: string, turns: readonly Turn[]): boolean {
+  const isNew = ({ before, after }: Outcome): boolean =>
+    containersOf(after, service).some(({ id }) => before.containers.every((one) => one.id !== id));
+  const last = turns.findLast(({ docker, ours }) => isNew(docker) || isNew(ours));
+  return last !== undefined && last !== turns.at(-1) && isNew(last.docker) !== isNew(last.ours);
 }
 
 /** Whether Docker has lost its own race, has missed a failure in a dry run, or runs an older file than the user's. */
@@ -141,7 +155,7 @@ function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace
   )
     return true;
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
-  return aspect === 'files' && step.includes('watch') && ours.split(' ').includes(written);
+  return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
 }
 
 /** The data that both engines had, that a container of Docker still has, and that Flotilla has deleted. */

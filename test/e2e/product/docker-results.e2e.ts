@@ -95,7 +95,7 @@ test('`down -v` resets a named service, and spares an inactive profile', async (
     'compose.yaml': `services:
   db: {${idle}, volumes: ['data:/data', 'shared:/shared']}
   web: {${idle}, volumes: ['shared:/shared']}
-  admin: {${idle}, profiles: [tools], volumes: [/own]}
+  admin: {${idle}, profiles: [tools], volumes: [/own, 'shared:/shared']}
 volumes: {data: {}, shared: {}}`,
   });
   await app.ok('compose --profile tools up -d');
@@ -105,9 +105,11 @@ volumes: {data: {}, shared: {}}`,
   expect(await app.ok('compose exec -T db find /data /shared -type f')).toBe('/shared/file');
   const [kept] = /reset_data\.\S+/.exec(await app.ok('volume ls --kept'));
   expect(await app.ok(`run --rm -v ${kept}:/kept busybox ls /kept`)).toBe('row');
-  const own = await app.ok('inspect -f {{range.Mounts}}{{.Name}}{{end}} reset-admin-1');
+  const own = await app.ok('inspect -f {{range.Mounts}}{{.Name}},{{end}} reset-admin-1');
   await app.ok('compose down -v');
-  expect((await app.ok('volume ls -q')).split('\n')).toContain(own);
+  const left = (await app.ok('volume ls -q')).split('\n');
+  expect(own.split(',').filter((one) => left.includes(one))).toHaveLength(2);
+  expect(left).not.toContain('reset_data');
   expect(await app.ok('compose ps -a -q')).toBe('');
 }, 120_000);
 
@@ -120,7 +122,11 @@ test('a network is only made anew if the kernel sees the change, and not by a co
   app.write(file('{name: devnet, driver: overlay}'));
   await app.ok('compose up -d');
   app.write(file('{name: devnet, driver_opts: {com.docker.network.driver.mtu: 1400}}'));
-  for (const line of ['compose run --rm -T --no-deps web true', 'compose up -d web'])
+  for (const line of [
+    'compose run --rm -T --no-deps web true',
+    'compose up -d web',
+    'compose up -d --no-recreate',
+  ])
     expect(await app.ok(line)).toContain('network devnet has changed, but stays');
   expect(await idOf('nets-db-1')).toBe(db);
   await app.ok('compose up -d');
