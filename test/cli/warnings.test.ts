@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { printModes, progressPrinter } from '../../src/cli/print/modes.ts';
 import { runProcess } from '../run-process.ts';
 import { webService } from './service-summary.ts';
 
@@ -36,4 +37,24 @@ test('a command prints a warning once, even if several responses of the daemon h
     server.close();
     rmSync(dir, { recursive: true });
   }
+});
+
+test('the printers of a command print a warning once, and give advice the chosen server', () => {
+  let text = '';
+  const err = { write: (more: string) => void (text += more), isTty: false };
+  const context = {
+    env: {},
+    err,
+    out: err,
+    commandNames: ['volume'],
+    typed: { context: 'prod' },
+  } as never;
+  for (const title of ['plan', 'up']) {
+    const printer = progressPrinter(context, printModes(context, {}), title);
+    printer.event({ kind: 'warning', code: '', message: 'the disk is low' });
+    const details = 'flotilla volume rm old';
+    printer.event({ kind: 'progress', id: 'Volume old', status: 'done', text: 'Kept', details });
+  }
+  expect(text.match(/the disk is low/g)).toHaveLength(1);
+  expect(text).toContain('flotilla --context prod volume rm old');
 });

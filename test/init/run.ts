@@ -58,14 +58,16 @@ export async function run(
     { cwd, env: {}, projectName: 'shop', variables, override, file },
     { owner: 'shop', top: sourceFolder(cwd), options, changedOptions, client },
   );
-  let [step, warnings] = [await steps.next(), ''];
+  let [step, warnings, notes] = [await steps.next(), '', ''];
   for (; !step.done; step = await steps.next())
     if (step.value.kind === 'warning') warnings += `${step.value.message}\n`;
+    else if (step.value.kind === 'note') notes += `${step.value.text}\n`;
   const { services } = (await lastOf(loadGenerating(step.value, { services: [] }, { client: null })))
     .deployment.project;
   return {
     services,
     warnings,
+    notes,
     cwd,
     compose: new TextDecoder().decode(step.value.fileAt?.(path)?.content),
   };

@@ -79,8 +79,8 @@ test('variables and files that reach nothing are named', async () => {
   expect(output).toMatch(/^(?![^]*--var CODE)[^]*--secret.*env set .*CODE=VALUE/);
   for (const text of ['stored variables: KEY', '--var TAG', '--include dist', '--include conf/dist'])
     expect(output).toContain(text);
-  // The warning comes before the build, and again after it.
-  expect(output).toMatch(/stored variables: KEY[^]*RUN cat[^]*stored variables: KEY/);
+  // The warning comes after the build, whose output would bury it.
+  expect(output).toMatch(/RUN cat[^]*stored variables: KEY/);
   await ok('env rm shop KEY');
 }, 180_000);
 
