@@ -15,9 +15,9 @@ const run = async (line: string, ...more: string[]): Promise<string> => {
 };
 const sh = (command: string): Promise<string> => run('compose exec -T db sh -c', command);
 const putBack = async (output: string): Promise<void> => {
-  expect(await sh('ls /rows')).toBe('');
+  expect(await sh('ls /data/db')).toBe('');
   await run(/volume put-back [\w.-]+/.exec(output)[0]);
-  expect(await sh('cat /rows/f')).toBe('row\n');
+  expect(await sh('cat /data/db/f')).toBe('row\n');
 };
 
 beforeAll(async () => {
@@ -31,18 +31,18 @@ beforeAll(async () => {
 name: app
 x-common: &common {image: busybox, command: sleep 1d, stop_grace_period: 0s, network_mode: none}
 services:
-  db: {<<: *common, volumes: [/rows, "./app.db:/opt/app.db"]}
+  db: {<<: *common, volumes: [/data/db, "./app.db:/opt/app.db"]}
   export: {<<: *common, profiles: [tools], volumes: ["./exports:/out"]}`,
   });
   await run('compose up -d');
-  await sh('echo row >/rows/f');
+  await sh('echo row >/data/db/f');
 }, timeout);
 afterAll(async () => {
   await world.run(['compose', '-p', 'app', 'down', '-v']);
   await world.close();
 }, timeout);
 
-test('`up` after `down` names the anonymous volume that it leaves behind', { timeout }, async () => {
+test('`up` after `down` names the anonymous volume of a database', { timeout }, async () => {
   await run('compose down');
   await putBack(await run('compose up -d'));
 });
