@@ -5,5 +5,7 @@ const printedBy = derived((_err: object) => new Set<string>());
 /** Whether the command has yet to print this warning. It then counts as printed. */
 export function isNewWarning({ err }: { readonly err: object }, warning: string): boolean {
   const printed = printedBy(err);
-  return !printed.has(warning) && printed.add(warning).has(warning);
+  const isNew = !printed.has(warning);
+  printed.add(warning);
+  return isNew;
 }

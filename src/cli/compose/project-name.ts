@@ -4,9 +4,11 @@ import { listServices } from '../../api/services.ts';
 import { isAppError, nullIfRefused } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { nearestWord } from '../../base/nearest.ts';
+import { decodeSaved } from '../../base/saved-text.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
-import { invalidProject } from '../../deploy/project-error.ts';
+import { hasError, invalidProject } from '../../deploy/project-error.ts';
 import { findProject, runLoader } from '../../deploy/read-project.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import type { LoadedNames, LoadFailed } from '../../spec/input.ts';
 import { load, loadNames } from '../../spec/load.ts';
 import { dropUnused } from '../../spec/select.ts';
@@ -68,8 +70,8 @@ export async function removedProjectOf(
       links,
     }),
   );
-  if (result.kind === 'failed' && withVolumes)
-    return refuse(context, invalidProject(result.diagnostics, reader));
+  const diagnostics = [...found.diagnostics, ...result.diagnostics];
+  if (withVolumes && hasError(diagnostics)) return refuse(context, invalidProject(diagnostics, reader));
   const names = await namesIn(context, files);
   if (result.kind === 'failed') return { ...names, resources: null };
   const networks = Object.values(result.project.networks ?? {});
@@ -139,7 +141,27 @@ function withNames({ found, reader }: FoundFiles): NamedFiles {
   const names = runLoader(reader, ({ provided, links }) =>
     loadNames({ ...found.input, provided, links }),
   );
-  return { found, reader, names };
+  if (names.kind === 'failed' || !hasError(found.diagnostics)) return { found, reader, names };
+  const failed = { kind: 'failed', diagnostics: found.diagnostics } as const;
+  return {
+    found,
+    reader,
+    names: mayHideName({ found, reader }) ? failed : { ...names, hasErrors: true },
+  };
+}
+
+/** Whether the part of an env file that follows its error could select another project. */
+function mayHideName({ found, reader }: FoundFiles): boolean {
+  const mayMatch = (path: string, pattern: RegExp): boolean => {
+    const file = reader.readData(path);
+    return file.kind !== 'file' || pattern.test(decodeSaved(file.content));
+  };
+  const { projectName, files } = found.input;
+  return (
+    (projectName?.isExplicit !== true || found.envFiles.length > 1) &&
+    (found.diagnostics.some(({ file }) => file && mayMatch(file, /COMPOSE_(?:PROJECT_NAME|FILE)/)) ||
+      files.some((path) => path !== overridePath && mayMatch(path, /^name:.*\$/m)))
+  );
 }
 
 async function namesIn(context: CliContext, { names, reader }: NamedFiles): Promise<ProjectName> {

@@ -29,8 +29,8 @@ export async function* commitEvents(
     yield* warnings;
     yield { kind: 'deployed' };
   } catch (error) {
-    if (error === signal.reason) return;
     yield* warnings;
+    if (error === signal.reason) return;
     yield* placeLines(error).map(asEvent);
     throw error;
   }

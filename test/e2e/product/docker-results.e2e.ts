@@ -350,3 +350,23 @@ volumes: {data: {}}`;
   await app.ok('compose down');
   expect(await app.ok('compose down -v')).toContain('flotilla volume put-back');
 }, 120_000);
+
+test('an error in an env file leads no command to another project', async () => {
+  const cwd = world.project({
+    'compose.yaml': `name: shop\nservices: {db: {${idle}, volumes: ['db:/data']}}\nvolumes: {db: {}}`,
+    'named.env': 'PW="abc\nCOMPOSE_PROJECT_NAME=shop-test\n',
+    'plain.env': 'PW="abc\n',
+  });
+  used.push('shop');
+  const run = (line: string) => world.run(`compose ${line}`.split(' '), { cwd });
+  await run('up -d');
+  for (const line of ['named.env down -v', 'named.env stop', 'plain.env down -v'])
+    expect(await run(`--env-file ${line}`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('.env:1:'),
+    });
+  expect(await run('--env-file plain.env ps')).toMatchObject({
+    stdout: expect.stringMatching(/shop-db-1.*Up/),
+    stderr: expect.stringContaining('continuing with project shop'),
+  });
+}, 120_000);
