@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
+import { updateOrderOf } from '../../src/cluster/decide/update-config.ts';
 import { deployment, service, World } from './world.ts';
 
 const path = (source: string) => ({ volumes: [{ type: 'bind', source, target: '/data' }] });
@@ -50,4 +51,17 @@ test.for([
   expect(
     diagnostics.filter((one) => one.code === 'CLUSTER_SEVERAL_WRITERS').map((one) => one.message),
   ).toEqual(warning === null ? [] : [`service db: ${warning}`]);
+});
+
+test.for([
+  ['postgres:17', 'data', '/var/lib/postgresql/data', 'stop-first'],
+  ['mariadb:11', 'data-{{.Task.Slot}}', '/var/lib/mysql', 'stop-first'],
+  ['postgres:17', 'data-{{.Task.ID}}', '/var/lib/postgresql/data', 'start-first'],
+  ['postgres:17', 'dumps', '/dumps', 'start-first'],
+  ['redis:8', 'data', '/data', 'start-first'],
+  ['shop', 'data', '/var/lib/mysql', 'start-first'],
+])('with start-first, %s with the volume %s at %s gets %s', ([image, source, target, order]) => {
+  const spec = service({ image, volumes: [{ type: 'volume', source, target }], ...startFirst });
+  const db = { projectName: 'shop', name: 'db', spec };
+  expect(updateOrderOf({ services: new Map() }, db, undefined, false).order).toBe(order);
 });

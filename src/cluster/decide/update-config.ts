@@ -2,7 +2,8 @@ import { writesBorrowedVolumes } from '../../model/services/borrowed.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
 import type { TaskImage } from '../../model/task-object.ts';
-import type { Service } from '../../model/project.ts';
+import { databaseOf, hasDatabaseAt, type ServiceFacts } from '../../model/data/database-server.ts';
+import type { Mount, Service } from '../../model/project.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { ProjectGraph } from './facts.ts';
 import { namespaceServices } from './namespaces.ts';
@@ -16,7 +17,7 @@ export type UpdateOrder = 'start-first' | 'stop-first';
  */
 export function updateOrderOf(
   project: Pick<ProjectGraph, 'services'>,
-  service: Pick<ServiceObject, 'name' | 'spec'>,
+  service: Pick<ServiceObject, 'projectName' | 'name' | 'spec'>,
   image: TaskImage | undefined,
   isRollback: boolean,
 ): { readonly order: UpdateOrder; readonly reason: string } {
@@ -26,6 +27,8 @@ export function updateOrderOf(
   const asked = isRollback
     ? (deploy?.rollback_config?.order ?? (forUpdates === 'stop-first' ? forUpdates : undefined))
     : forUpdates;
+  if (asked === 'start-first' && wouldShareDatabase({ ...service, imageCommand: image }))
+    return { order: 'stop-first', reason: "two database servers would destroy each other's files" };
   if (asked === 'start-first' || asked === 'stop-first')
     return { order: asked, reason: 'set in the compose file' };
   const reason = reasonForStopFirst(project, service, image);
@@ -35,6 +38,16 @@ export function updateOrderOf(
   return reason === null
     ? { order: 'start-first', reason: `${sign}, and two copies can run at once` }
     : { order: 'stop-first', reason };
+}
+
+/** Whether a second container in the same slot would run a known database server on the files of the first. */
+export function wouldShareDatabase(service: ServiceFacts): boolean {
+  const isShared = ({ source = '' }: Mount): boolean =>
+    source !== '' && !/\{\{\s*\.Task\.(?!Slot)/.test(source);
+  const mounts = (service.spec.volumes ?? []).filter((one) => isWrittenOutside(one) && isShared(one));
+  return (
+    databaseOf(service) !== undefined && mounts.some((one) => hasDatabaseAt(service, one.target ?? ''))
+  );
 }
 
 /** Why two containers can't run side by side; null if they can. */

@@ -9,6 +9,7 @@ import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { isOneOff } from '../run-once.ts';
 import { problem } from '../stack-objects.ts';
+import { wouldShareDatabase } from '../update-config.ts';
 import { isCopy } from './copies.ts';
 import { isDeclaredShared, writtenPaths } from './mounts.ts';
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
@@ -57,11 +58,12 @@ export function severalWriterWarnings(
   return objects.flatMap((next) => {
     if (next.kind !== 'service') return [];
     const before = get(view, 'service', next.id);
+    const facts = { ...factsOf(view, before ?? next), spec: next.spec };
     if (sharedBy(next).length === 0)
       // An update lets a one-off container finish first.
-      return isOneOff(view, next) || isMeantToShare(factsOf(view, before ?? next), next)
+      return isOneOff(view, next) || isMeantToShare(facts)
         ? []
-        : overlapWarnings(next, before, writesOf(next, nameOf));
+        : overlapWarnings({ ...next, ...facts }, before, writesOf(next, nameOf));
     if (before === undefined && !Object.hasOwn(counts, next.name)) return [];
     const project =
       objects.find((one) => one.kind === 'project') ?? get(view, 'project', next.projectName);
@@ -74,7 +76,7 @@ export function severalWriterWarnings(
 
 /** Warns when a service gets `start-first`, and before each of its updates. */
 function overlapWarnings(
-  next: ServiceObject,
+  next: ServiceObject & ServiceFacts,
   before: ServiceObject | undefined,
   writes: readonly string[],
 ): Diagnostic[] {
@@ -94,24 +96,25 @@ function overlapWarnings(
     (one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one),
   );
   if (key === undefined || run !== undefined || written.length === 0) return [];
-  return [
-    problem({
-      severity: 'warning',
-      code: 'CLUSTER_SEVERAL_WRITERS',
-      message:
-        `service ${name}: with order: start-first, the old and the new container both write to ` +
-        written.join(' and '),
-      hint: `this can destroy the files of a database; if ${name} is one, use stop-first`,
-      path: `services.${name}.deploy.${key}.order`,
-    }),
-  ];
+  const overlap = `the old and the new container both write to ${written.join(' and ')}`;
+  const text = wouldShareDatabase(next)
+    ? {
+        message: `service ${name} stops first, because it is a database: with start-first, ${overlap}`,
+        hint: 'use order: stop-first',
+      }
+    : {
+        message: `service ${name}: with order: start-first, ${overlap}`,
+        hint: `this can destroy the files of a database; if ${name} is one, use stop-first`,
+      };
+  const path = `services.${name}.deploy.${key}.order`;
+  return [problem({ severity: 'warning', code: 'CLUSTER_SEVERAL_WRITERS', ...text, path })];
 }
 
 /** With `failure_action: rollback`, the file says that its versions can use each other's data. No database can. */
-function isMeantToShare(running: ServiceFacts, { spec }: ServiceObject): boolean {
+function isMeantToShare(service: ServiceFacts): boolean {
   return (
-    spec.deploy?.update_config?.failure_action === 'rollback' &&
-    databaseOf({ ...running, spec }) === undefined
+    service.spec.deploy?.update_config?.failure_action === 'rollback' &&
+    databaseOf(service) === undefined
   );
 }
 

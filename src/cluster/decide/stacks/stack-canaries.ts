@@ -26,7 +26,12 @@ export function checkCanaries(chosen: readonly (readonly [string, Service])[]): 
         'x-canary needs a route, because the proxy divides and counts the requests',
         'add x-ingress, or remove x-canary',
       );
-    const { order, reason } = updateOrderOf({ services: new Map() }, { name, spec }, plainImage, false);
+    const { order, reason } = updateOrderOf(
+      { services: new Map() },
+      { projectName: '', name, spec },
+      plainImage,
+      false,
+    );
     const caveat = spec.volumes?.some(isWrittenOutside)
       ? '. Both copies would write to the same files, which suits uploads but destroys a database, so updates warn'
       : '';
