@@ -13,7 +13,10 @@ import { dataOf, findData } from '../cluster/decide/data.ts';
 
 /** Secrets and configs. */
 export const dataActions: readonly Action[] = [
-  managerAction(listData, async ({ queries }, { kind }) => dataOf(queries.view(), kind).map(summaryOf)),
+  managerAction(listData, async ({ queries }, { kind }) => {
+    const used = new Set(queries.all('service').flatMap(({ refs }) => Object.values(refs[`${kind}s`])));
+    return dataOf(queries.view(), kind).map((one) => ({ ...summaryOf(one), isInUse: used.has(one.id) }));
+  }),
   managerAction(inspectData, async ({ queries }, { kind, name }) => {
     const found = findData(queries.view(), kind, name);
     // NOTE: the content of a secret only leaves the store to nodes with a container that uses it.

@@ -11,6 +11,7 @@ import {
   text,
   type ValueOf,
   integer,
+  flag,
 } from '../base/shape.ts';
 import { message, operation } from './operation.ts';
 
@@ -20,7 +21,7 @@ export type DataSummary = ValueOf<typeof summary>;
 const summary = named(
   'DataSummary',
   'A secret or config. `projectName`: null if it was created by hand. `dataBase64`: only of a config, and ' +
-    'only when it is inspected.',
+    'only when it is inspected. `isInUse`: only in a list.',
   object({
     id: text,
     version: integer,
@@ -29,6 +30,7 @@ const summary = named(
     labels: mapOf(text),
     createdMs: number,
     updatedMs: number,
+    isInUse: optional(flag),
     dataBase64: optional(text),
   }),
 );

@@ -37,3 +37,14 @@ test('a drain only says that services wait if the node has their data', async ()
   const output = await run('node update --availability drain n2');
   expect([output.includes('volume app_data'), output.includes('wait for it')]).toEqual([true, false]);
 });
+
+test('`config ls` says which version of a config is in use', async () => {
+  const { run, write } = await published();
+  for (const content of ['one', 'two']) {
+    write({ web: { image: 'web:latest', configs: ['site'] } }, { configs: { site: { content } } });
+    await run('stack deploy --detach=false -c compose.yaml app');
+  }
+  const [, id] = /app_site has 2 versions. In use: (\w+)$/.exec(await run('config ls'));
+  expect(await run(`config inspect --pretty ${id}`)).toMatch(/two$/);
+  expect(await run('config ls -q')).not.toContain('versions');
+});

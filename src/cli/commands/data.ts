@@ -100,6 +100,12 @@ async function runLs(kind: Kind, { options }: Parsed, context: CliContext): Prom
   const shown = ['ID', 'Name', ...(kind === 'secret' ? ['Driver'] : []), 'CreatedAt', 'UpdatedAt'];
   const labels = found.map((one) => one.labels);
   context.out.write(listText(options, { columns, shown, rows, labels }));
+  if (options['quiet'] === true || options['format'] !== 'table') return;
+  for (const [name, versions] of Map.groupBy(found, (one) => one.name)) {
+    const used = versions.flatMap((one) => (one.isInUse === true ? one.id : []));
+    if (versions.length > 1 && used.length > 0)
+      context.err.write(`${name} has ${versions.length} versions. In use: ${used.join(', ')}\n`);
+  }
 }
 
 function rowOf(one: DataSummary, nowMs: number): Row {

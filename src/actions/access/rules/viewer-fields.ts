@@ -70,7 +70,7 @@ ContainerSummary.imageOrigin: createdMs sizeBytes os architecture
 ContainerSummary.ports: hostIp hostPort containerPort protocol
 ContainerSummary.size: writtenBytes imageBytes
 ContainerUsage: id sizeBytes
-DataSummary: id version name projectName labels createdMs updatedMs -dataBase64
+DataSummary: id version name projectName labels createdMs updatedMs isInUse -dataBase64
 DiskUsage: images containers volumes buildCache cachedCopies ownDirs
 DiskUsage.buildCache: totalCount activeCount sizeBytes reclaimableBytes items
 DiskUsage.cachedCopies: totalCount activeCount sizeBytes reclaimableBytes
