@@ -175,10 +175,12 @@ export function decideDown(view: View, options: DownOptions): Change[] {
   const isWhole = options.services.length === 0;
   if (!isWhole) refuseUnknown(all, options);
   const leaving = leavingServices(all, options);
-  // `app rm` keeps the files outside volumes, too. Like Docker Compose, this keeps the anonymous volumes of orphans.
+  // `app rm` keeps the files outside volumes, too. Like Docker Compose, this keeps the anonymous volumes of orphans,
+  // and those of a named service's one-off containers.
   const losesVolumes = (one: ServiceObject): boolean =>
     options.removeVolumes &&
     !isOrphan(one, options) &&
+    (isWhole || one.run === undefined) &&
     !(isBeingRemoved(view, projectName) && hasOwnData(view, one));
   const changes: Change[] = leaving
     .filter(

@@ -112,6 +112,7 @@ function anyCommand(drawing: Drawing, version: number): Step {
 }
 
 function compose({ random, workspace }: Drawing): string {
+  if (chance(random, 1)) return 'compose --env-file typo.env';
   const hasProfiles = JSON.stringify(checkoutOf(workspace).model).includes('profiles');
   return hasProfiles && chance(random, 40) ? 'compose --profile tools' : 'compose';
 }

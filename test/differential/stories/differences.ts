@@ -77,7 +77,7 @@ export function isTelling({ aspect, service }: Finding, turn: Turn): boolean {
 function versionOf(one: Container): string {
   return [
     one.state,
-    /^(?:one|two)$/.exec(one.name)?.[0],
+    /(?:one|two)$/.exec(one.name)?.[0],
     pairs(one.variables),
     one.files['/src/version'],
     pairs(one.settings),

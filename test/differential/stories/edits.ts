@@ -253,6 +253,7 @@ function keyChange(drawing: Drawing, name: string): Step {
 function newContents(drawing: Drawing, version: number): Step[][] {
   const text = JSON.stringify(checkoutOf(drawing.workspace).model.services);
   const name = someService(drawing);
+  const published = /"(808\d):80"/.exec(JSON.stringify(valueAt(drawing, name, 'ports') ?? ''))?.[1];
   // In Swarm, new content needs a new name.
   const renamed = (path: string): Step[] =>
     drawing.kind === 'swarm' ? [`declare ${path}.name v${version}-${path.replace(/.*\./, '')}`] : [];
@@ -271,6 +272,8 @@ function newContents(drawing: Drawing, version: number): Step[][] {
       text.includes(use) ? [steps, steps, steps] : [],
     ),
     [`override ${name}.environment.EXTRA ${version}`],
+    // The program also listens on port 81.
+    ...(published === undefined ? [] : [[`override ${name}.ports ["${published}:81"]`]]),
     [
       isBuilt(drawing, name)
         ? `set ${name}.build {context: ./src, args: {BUILT: ${version}}}`

@@ -1,7 +1,15 @@
 import type { Difference } from './differences.ts';
 import type { Outcome } from './reference.ts';
 import type { Container, Scene } from './scene.ts';
-import { containersOf, isDeployment, servicesIn, type Turn, verbOf, wasScaled } from './turn.ts';
+import {
+  containersOf,
+  definitionOf,
+  isDeployment,
+  servicesIn,
+  type Turn,
+  verbOf,
+  wasScaled,
+} from './turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
 
 export type Intended = {
@@ -28,10 +36,6 @@ function isUntouched({ before, after }: Outcome, service: string): boolean {
 
 function withoutSecrets(files: string): string {
   return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
-}
-
-function definitionOf({ workspace }: Turn, service: string): any {
-  return checkoutOf(workspace).model.services[service.replace(/^[^_]+_|\/run$/g, '')] ?? {};
 }
 
 export const intended: readonly Intended[] = [
@@ -66,7 +70,7 @@ export const intended: readonly Intended[] = [
         ? containersOf(turn.ours.after, service).every(({ id }) =>
             turn.ours.before.containers.every((one) => one.id !== id),
           )
-        : aspect === 'identity' && ours.includes('new')) &&
+        : /^(?:identity|state)$/.test(aspect) && /new|created/.test(ours)) &&
       hasEdited(turn, /^write (?:token|settings|file|bind)/) &&
       containersOf(turn.ours.after, service).some(
         (one) => /token|settings|file|bind/.test(Object.keys(one.files).join()) || one.pid === 0,
@@ -364,6 +368,13 @@ export const intended: readonly Intended[] = [
       ours.after.volumes.every((one) => docker.after.volumes.includes(one)) &&
       ours.before.volumes.every((one) => ours.after.volumes.includes(one)) &&
       [...earlier, step].some((one) => /replicas 0|=0/.test(one)),
+  },
+  {
+    quote: 'But `down -v` of another service keeps a volume that it has.',
+    explains: ({ aspect }, { ours, earlier }) =>
+      aspect === 'volumes' &&
+      ours.stderr.includes('CLUSTER_VOLUME_IN_USE') &&
+      earlier.some((one) => /replicas 0|=0|(?:rm -f|rm -fs|rm -fs -v) /.test(one)),
   },
   {
     quote: 'So is a taken port with `mode: host`.',

@@ -7,8 +7,16 @@ import { Player } from './player.ts';
 import type { Outcome, Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
-import { containersOf, type Finding, serves, servicesIn, type Turn, verbOf } from './turn.ts';
-import { checkoutOf, hasBrokenVersion } from './workspace.ts';
+import {
+  containersOf,
+  definitionOf,
+  type Finding,
+  serves,
+  servicesIn,
+  type Turn,
+  verbOf,
+} from './turn.ts';
+import { checkoutOf, hasBrokenVersion, needsOf } from './workspace.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -101,8 +109,9 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     !turn.ours.stderr.includes('Aborting')
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
-  // A sound deployment has to work from any state of its own project.
-  const hasRival = turn.earlier.includes('cd other') && /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
+  // A sound deployment has to work from any state of its own services.
+  const hasRival =
+    /cd other|run -d/.test(turn.earlier.join()) && /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
   const isRefused =
     !hasRival &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
@@ -125,7 +134,19 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !isFaultOfDocker(one, turn) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
       !(/^(?:files|scratch)$/.test(one.aspect) && hasOtherLife(one.service, [...former, turn])) &&
+      !followsDependency(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
+  );
+}
+
+/** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */
+function followsDependency({ aspect, service }: Difference, turn: Turn): boolean {
+  const { depends_on = {}, network_mode, volumes_from } = definitionOf(turn, service);
+  const restarting = Object.keys(depends_on).filter((name) => depends_on[name].restart === true);
+  const followed = needsOf({ depends_on: restarting, network_mode, volumes_from });
+  return (
+    aspect === 'identity' &&
+    differencesOf(turn).some((one) => followed.some((name) => one.service.endsWith(`_${name}`)))
   );
 }
 
@@ -138,22 +159,18 @@ function hasOtherLife(service: string, turns: readonly Turn[]): boolean {
 }
 
 /** Whether Docker has lost its own race, has missed a failure in a dry run, or runs an older file than the user's. */
-function isFaultOfDocker({ aspect, ours }: Difference, { step, docker, workspace }: Turn): boolean {
+function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boolean {
+  const { step, docker, workspace } = turn;
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
   // `restart` starts a container while the one whose network it shares is down.
   if (docker.stderr.includes('namespace path: lstat')) return true;
-  // Docker's dry run foresees no failure, and may wait for ever. The next step shows whether ours was right.
-  if (step.includes('--dry-run')) return aspect === 'exit' && [0, timedOut].includes(docker.code);
+  // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
+  if (step.includes('--dry-run')) return aspect === 'exit';
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
-  const serving = ({ containers }: Scene): number =>
-    containers.filter((one) => one.state === 'serving').length;
-  if (
-    step.startsWith('write ') &&
-    !hasBrokenVersion(workspace) &&
-    serving(docker.after) < serving(docker.before)
-  )
-    return true;
+  const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
+  if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
+    return ours === Array(replicas).fill('serving').join(' + ');
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
 }
@@ -166,15 +183,21 @@ function lostData(turn: Turn, stage: Stage): Finding[] {
     containersOf(scene, service).flatMap(({ data }) =>
       Object.values(data).filter((one) => /^(?:data|anonymous) /.test(one)),
     );
-  return servicesIn(ours.before).flatMap((service) =>
-    marksOf(ours.before, service)
-      .filter(
-        (mark) =>
-          marksOf(docker.after, service).includes(mark) && !marksOf(ours.after, service).includes(mark),
-      )
-      .filter((mark) => stage.marks?.().includes(mark) === false)
-      .map((mark) => ({ aspect: 'lost data', service, text: `no volume has the ${mark}` })),
-  );
+  // `down -v` of all services also asks for the removal of their one-off containers.
+  const isAsked = (service: string): boolean =>
+    service.endsWith('/run') && turn.step.endsWith('down -v');
+  return servicesIn(ours.before)
+    .filter((one) => !isAsked(one))
+    .flatMap((service) =>
+      marksOf(ours.before, service)
+        .filter(
+          (mark) =>
+            marksOf(docker.after, service).includes(mark) &&
+            !marksOf(ours.after, service).includes(mark),
+        )
+        .filter((mark) => stage.marks?.().includes(mark) === false)
+        .map((mark) => ({ aspect: 'lost data', service, text: `no volume has the ${mark}` })),
+    );
 }
 
 /** Services on one network reach each other by name. Each step tries another pair. */

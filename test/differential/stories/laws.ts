@@ -199,7 +199,7 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
     step.includes('--pull always') || (isStack && !/--resolve-image (?:changed|never)/.test(step));
   const requested = {
     VERSION: environment?.VERSION ?? 1,
-    EXTRA: isStack && !step.includes('override') ? undefined : override[name]?.environment.EXTRA,
+    EXTRA: isStack && !step.includes('override') ? undefined : override[name]?.environment?.EXTRA,
     FROM_FILE: env_file && files['vars.env'].split('=')[1],
     DOTENV: environment?.DOTENV && files['.env'].split('=')[1],
     IMAGE:

@@ -15,6 +15,7 @@ const program = `rm -f /tmp/well
 echo "$NAME" >/tmp/index.html
 case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in *crash*) exit 3;; *sick*) ;; *) : >/tmp/well;; esac
 [ -z "$JOB" ] || exit 0
+[ -n "$PORT" ] || httpd -h /tmp -p 81
 exec httpd -f -h /tmp -p \${PORT:-80}`;
 
 export type Registry = {

@@ -52,8 +52,15 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
       const [file, ...rest] = [...docker.enter(join('story', dir)), ...argv];
       return spawn(file, rest, {
         detached: true,
-        // With Bake, each build would start two more programs.
-        env: { PATH: process.env['PATH'], HOME: '/root', COMPOSE_BAKE: 'false', ...thrifty },
+        env: {
+          ...thrifty,
+          PATH: process.env['PATH'],
+          HOME: '/root',
+          // With Bake, each build would start two more programs.
+          COMPOSE_BAKE: 'false',
+          // `watch` locks its project by a file, which the jobs would otherwise share.
+          XDG_RUNTIME_DIR: '.',
+        },
       });
     },
     events: {},
@@ -101,10 +108,8 @@ export async function flotillaStage(
     marks: () =>
       globSync(join(world.dir, 'root/{,*/}volumes/*/*/mark')).map((path) => readFileSync(path, 'utf8')),
     clear: async () => {
-      for (const { Name } of JSON.parse(
-        (await world.ok(['compose', 'ls', '--all', '--format', 'json'])).stdout,
-      ))
-        await world.run(['compose', '-p', Name, 'down', '-v', '-t', '0', '--remove-orphans'], {
+      for (const name of ['other', 'app', ...(kind === 'swarm' ? ['solo'] : [])])
+        await world.run(['compose', '-p', name, 'down', '-v', '-t', '0', '--remove-orphans'], {
           cwd: '/',
         });
       await removeAll(api, kind);

@@ -88,7 +88,7 @@ export function serviceChange(drawing: Drawing, version: number): Step {
   if (chance(random, 15))
     return words('service scale', detach, `${service}=${pick(random, [0, 1, 2, 3])}`);
   const [list, added, removed] = pick(random, lists);
-  const target = pick(random, ['80', '80', '80/udp']);
+  const target = pick(random, ['80', '80', '81', '80/udp']);
   const change = pick(random, [
     `--env-add VERSION=${version}`,
     `--env-add VERSION=${version}`,

@@ -35,7 +35,7 @@ export function serves(scene: Scene, service: string): boolean {
 
 /** `compose up`, `service update`, `kill` … */
 export function verbOf(step: Step): string {
-  const plain = step.replace(/--profile tools |--dry-run /g, '');
+  const plain = step.replace(/--profile tools |--dry-run |--env-file typo.env /g, '');
   return (
     /^(?:interrupt )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
       plain,
@@ -58,4 +58,9 @@ export function wasScaled({ earlier, workspace }: Turn, service: string): boolea
     earlier.some((one) => pattern.test(one)) &&
     checkoutOf(workspace).model.services[name]?.deploy?.replicas === undefined
   );
+}
+
+/** What the present file says about a service such as `app_web`. */
+export function definitionOf({ workspace }: Turn, service: string): any {
+  return checkoutOf(workspace).model.services[service.replace(/^[^_]+_|\/run$/g, '')] ?? {};
 }

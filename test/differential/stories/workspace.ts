@@ -25,6 +25,7 @@ const firstFiles = {
   'settings.txt': '1',
   'vars.env': 'FROM_FILE=1',
   '.env': 'DOTENV=1',
+  'typo.env': 'DOTENV="1\nCOMPOSE_PROJECT_NAME=other',
 };
 
 export const emptyWorkspace: Workspace = {
