@@ -32,6 +32,7 @@ import { inUseHint } from '../cluster/decide/members/member-volumes.ts';
 import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
 import { isToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { hasUsers } from '../cluster/decide/users.ts';
+import { nodesWithVolume } from '../cluster/decide/locations/run-node.ts';
 
 export const volumeActions: readonly Action[] = [
   action(listVolumes, async (context) =>
@@ -249,13 +250,14 @@ function isElsewhere({ queries, nodeId }: Context, name: string): boolean {
   return (recordOf(queries, name)?.nodeId ?? nodeId) !== nodeId;
 }
 
-/** The hostname of the other node that has the data of this volume; null if there is none. */
+/** The names of the other nodes that have the data of this volume; null if there are none. */
 function nodeOfData({ engine, queries, nodeId }: Context, name: string): string | null {
   const record = recordOf(queries, name);
   if (record?.desired !== 'present' || record.nodeId === null || record.nodeId === nodeId) return null;
   // Each replica of a global service has its own.
   if (record.options['device'] !== undefined || engine.volumes.usersOf(name).length > 0) return null;
-  return queries.get('node', record.nodeId)?.hostname ?? record.nodeId;
+  const others = nodesWithVolume(queries.view(), record).filter((id) => id !== nodeId);
+  return [...new Set(others)].map((id) => queries.get('node', id)?.hostname ?? id).join(' and ');
 }
 
 /** A volume of the same name here looks like the data. */

@@ -136,3 +136,20 @@ async function expectAllSetAside(machines) {
   const volumes = (await Promise.all(machines.map(({ engine }) => engine.volumes.list()))).flat();
   expect(volumes.map((one) => one.name.includes('.removed-'))).toEqual([true, true, true]);
 }
+
+test('`run` uses the volume that a global service has on the node of the command', async () => {
+  const { run, write, machines } = await published('manager', 'manager');
+  write(
+    { web: { image, volumes: ['data:/data'], deploy: { mode: 'global' } } },
+    { volumes: { data: {} } },
+  );
+  await run(deploy);
+  for (const machine of machines) {
+    const id = await run(`run -d -v app_data:/data ${image}`, machine);
+    expect(machine.runningContainers).toHaveLength(2);
+    await run(`rm -f ${id}`);
+  }
+  await run('stack rm app');
+  const other = machines.find(({ name }) => name === 'n2');
+  expect(await run('volume rm app_data', other)).toMatch(/Its data on n[13] and n[13] is kept/);
+});

@@ -15,7 +15,7 @@ import { shellWord } from '../../base/shell-word.ts';
 import { namesIn } from '../../os/compose-host.ts';
 import { runningFiles } from './laptop-files.ts';
 import { hasRealFiles } from './project-mounts.ts';
-import type { Origin } from '../origin.ts';
+import { isShell, type Origin } from '../origin.ts';
 
 /** What the nodes have said about a path of the project. `unsent`: why its files can't be sent. */
 export type Finding = {
@@ -45,6 +45,7 @@ export async function* reportFindings(findings: readonly Finding[], reporter: Re
   const remarks: Remark[] = [];
   for (const one of findings) remarks.push(...(await unsentRemarks(one, reporter, isOnNode)));
   remarks.push(...(await emptyMounts(findings, reporter)), ...differing(findings, reporter));
+  remarks.push(...(await filesOfOtherNode(reporter)));
   remarks.push(...(await pathsOfNode(reporter, isOnNode)));
   const diagnostics = remarks.map(({ path, ...remark }): Diagnostic => {
     const { serviceName = '', index = 0 } = mounts.find((one) => one.source === path) ?? {};
@@ -135,6 +136,26 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
         hint: `${hint}; if they should go, remove the mount`,
       });
     else remarks.push({ path, severity: 'warning', message, hint });
+  }
+  return remarks;
+}
+
+/** In a cluster, a shell on another manager may have the compose file, but not the files that it mounts. */
+async function filesOfOtherNode({ loaded, origin, mounts, access }: Reporter): Promise<Remark[]> {
+  const missing = isShell(origin)
+    ? sourcesOf(mounts, 'source').filter((one) => !pathExistsSync(one))
+    : [];
+  const remarks: Remark[] = [];
+  for (const path of missing) {
+    if ((await runningFiles(loaded, path, access)).length === 0) continue;
+    if ((await access.client.call(listNodes, {}, access.signal)).length < 2) return [];
+    const shown = mountName(path, loaded.deployment.workingDir);
+    remarks.push({
+      path,
+      severity: 'error',
+      message: `this machine has no ${shown}, so the mount would lose the files that it has now`,
+      hint: `deploy from a machine that has them; if they should go, create an empty ${shown}`,
+    });
   }
   return remarks;
 }

@@ -195,6 +195,15 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
+    quote: 'it also replaces those that share its network',
+    explains: ({ aspect, service }, turn) => {
+      const owner = definitionOf(turn, service).network_mode?.replace('service:', '');
+      return (
+        aspect === 'identity' && owner && !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`))
+      );
+    },
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),

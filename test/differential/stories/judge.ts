@@ -4,7 +4,7 @@ import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
-import type { Outcome, Reference } from './reference.ts';
+import type { Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
 import {
@@ -133,7 +133,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       isCompared(one) &&
       !isFaultOfDocker(one, turn) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
-      !(/^(?:files|scratch)$/.test(one.aspect) && hasOtherLife(one.service, [...former, turn])) &&
+      !followsReplacement(one, turn, former) &&
       !followsDependency(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
@@ -150,12 +150,26 @@ function followsDependency({ aspect, service }: Difference, turn: Turn): boolean
   );
 }
 
-/** Whether an earlier step has given the service a new container on only one engine, and none since on both. */
-function hasOtherLife(service: string, turns: readonly Turn[]): boolean {
-  const isNew = ({ before, after }: Outcome): boolean =>
-    containersOf(after, service).some(({ id }) => before.containers.every((one) => one.id !== id));
-  const last = turns.findLast(({ docker, ours }) => isNew(docker) || isNew(ours));
-  return last !== undefined && last !== turns.at(-1) && isNew(last.docker) !== isNew(last.ours);
+/**
+ * Whether a difference comes from an earlier step that has given the service a new container on only one engine.
+ * The containers then have other files, and the second engine may catch up.
+ */
+function followsReplacement(
+  { aspect, service }: Difference,
+  turn: Turn,
+  former: readonly Turn[],
+): boolean {
+  const renewing = (one: Turn): string[] =>
+    (['docker', 'ours'] as const).filter((engine) =>
+      containersOf(one[engine].after, service).some(({ id }) =>
+        one[engine].before.containers.every((old) => old.id !== id),
+      ),
+    );
+  const [then = [], now] = [former.map(renewing).findLast((one) => one.length > 0), renewing(turn)];
+  if (then.length !== 1) return false;
+  return aspect === 'identity'
+    ? now.length === 1 && now[0] !== then[0]
+    : /^(?:files|scratch)$/.test(aspect) && now.length === 0;
 }
 
 /** Whether Docker has lost its own race, has missed a failure in a dry run, or runs an older file than the user's. */

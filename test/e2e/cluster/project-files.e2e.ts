@@ -60,6 +60,16 @@ test('a change of the files is an update, which a rollback reverts', async () =>
   expect(await eventually(printed, (text) => text.includes('one'))).toContain('one\na part\n');
 });
 
+test('a checkout that lacks the mounted files does not take them away', async () => {
+  const bare = join(first.dir, 'bare/shop');
+  mkdirSync(bare, { recursive: true });
+  writeFileSync(join(bare, 'compose.yaml'), file);
+  await expect(first.ok(['compose', 'up', '-d'], { cwd: bare })).rejects.toThrow(
+    'this machine has no ./web, so the mount would lose the files',
+  );
+  expect(await printed()).toContain('one\na part\n');
+});
+
 test('`down` leaves no files on the other node', async () => {
   await first?.ok(['compose', 'down'], { cwd: dir });
   const left = (): Promise<readonly string[]> =>

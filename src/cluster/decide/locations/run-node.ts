@@ -1,4 +1,5 @@
 import type { Deployment } from '../../../model/deployment.ts';
+import type { VolumeObject } from '../../../model/objects.ts';
 import { allOf, type View } from '../../state/view.ts';
 import { volumeKeysOf } from '../stack-refs.ts';
 import { boundPaths, isLocalVolume, isOverlapping } from './mounts.ts';
@@ -25,7 +26,8 @@ export function nodeOfRun(
     (one) =>
       names.includes(one.name) && one.desired === 'present' && one.nodeId !== null && isLocalVolume(one),
   );
-  if (volume?.nodeId != null) return volume.nodeId;
+  if (volume?.nodeId != null)
+    return nodesWithVolume(view, volume).includes(ownId) ? ownId : volume.nodeId;
   const paths = boundPaths({ spec, refs: noRefs });
   const nodeIds = locationsOf(view, project.name)
     .filter(
@@ -33,4 +35,12 @@ export function nodeOfRun(
     )
     .map((one) => one.nodeId);
   return nodeIds.includes(ownId) ? ownId : (nodeIds[0] ?? ownId);
+}
+
+/** The nodes that have data in a volume. Each container of a global service has its own. */
+export function nodesWithVolume(view: View, { id, nodeId, projectName }: VolumeObject): string[] {
+  const copies = locationsOf(view, projectName ?? '').filter(
+    (one) => one.kind === 'volume' && one.source === id,
+  );
+  return [...(nodeId === null ? [] : [nodeId]), ...copies.map((one) => one.nodeId)];
 }

@@ -8,6 +8,7 @@ import { get, type View } from '../../state/view.ts';
 import { patch, put, remove, unstored } from '../draft.ts';
 import { isCopy } from '../locations/copies.ts';
 import { isLocalVolume } from '../locations/mounts.ts';
+import { nodesWithVolume } from '../locations/run-node.ts';
 import { type Location, locationsOf } from '../locations/record.ts';
 import { lossTies } from '../locations/rescue.ts';
 import { isGlobal, neighboursOf } from '../neighbours.ts';
@@ -48,7 +49,10 @@ export class VolumeBook {
       if (isCopy(id, spec, slot)) return [];
       const volume = isTemplate(id) ? this.#made(id, service, task) : get(this.#view, 'volume', id);
       if (volume !== undefined && awaitsRestore(volume)) return lossTies(this.#view, service, volume);
-      return this.#tie(volume, this.#nodes.get(volume?.id ?? '') ?? volume?.nodeId ?? null);
+      const ties = this.#tie(volume, this.#nodes.get(volume?.id ?? '') ?? volume?.nodeId ?? null);
+      return service.run === undefined || volume?.nodeId == null
+        ? ties
+        : ties.map((one) => ({ ...one, nodeIds: nodesWithVolume(this.#view, volume) }));
     });
   }
 
