@@ -34,6 +34,12 @@ function isUntouched({ before, after }: Outcome, service: string): boolean {
   return of(before) === of(after);
 }
 
+/** Whether only Docker has replaced a container into which `watch` has copied files. */
+function hasLostSyncedFiles(turn: Turn, service: string): boolean {
+  const isSynced = JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('sync');
+  return isSynced && isUntouched(turn.ours, service) && !isUntouched(turn.docker, service);
+}
+
 function withoutSecrets(files: string): string {
   return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
 }
@@ -96,8 +102,9 @@ export const intended: readonly Intended[] = [
     // Docker's builds get other IDs in another directory, and in `watch`.
     quote: "The directory, the name of the compose file and the manager don't count as changes.",
     explains: ({ aspect, service, ours }, turn) =>
-      aspect === 'identity' &&
-      !ours.includes('new') &&
+      (aspect === 'identity'
+        ? !ours.includes('new')
+        : aspect === 'files' && hasLostSyncedFiles(turn, service)) &&
       containersOf(turn.ours.after, service).some((one) => 'BUILT' in one.variables) &&
       (hasEdited(turn, /^cd |watch.* &$/) || turn.step.includes('watch')),
   },

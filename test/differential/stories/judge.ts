@@ -181,6 +181,10 @@ function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boo
   if (docker.stderr.includes('namespace path: lstat')) return true;
   // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
   if (step.includes('--dry-run')) return aspect === 'exit';
+  // If it scales outdated replicas down, Docker Compose may keep the anonymous volume of the last instead of the first.
+  const isScaledDown =
+    containersOf(docker.after, service).length < containersOf(docker.before, service).length;
+  if (aspect === 'data' && isScaledDown && /^\/anonymous=anonymous [^+/]*$/.test(ours)) return true;
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
   const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
   if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
