@@ -68,7 +68,7 @@ export async function* deployLoaded(
     yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);
   const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };
-  const isLookedUp = deployment.resolveImage === 'always' && options.build !== true;
+  const isLookedUp = (deployment.resolveImage ?? 'never') !== 'never' && options.build !== true;
   const wanted = isLookedUp ? await withoutPulledBuilds(stack.project, { client }) : stack.project;
   const meant = { ...loaded, deployment: { ...loaded.deployment, project: wanted } };
   try {

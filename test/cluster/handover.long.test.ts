@@ -270,3 +270,15 @@ test('however data moves between services, it never has two of them, and every s
     { numRuns: 20 },
   );
 });
+
+test.for([
+  ['unless-stopped', 'flotilla app stop -p shop db'],
+  ['always', 'flotilla compose -p shop down db'],
+])('the hint ends a server with `restart: %s` for good', ([restart, command]) => {
+  const world = worldWith({ db: { ...db, restart } });
+  world.up(fileOf({ postgres: db }, { noStart: true }));
+  world.settle();
+  expect(() => start(world, 'postgres')).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining(command) }),
+  );
+});

@@ -74,3 +74,11 @@ test('a published port leads to one target', async () => {
   expect(await attempt('service update --publish-add 8094:81 app_web')).toContain('twice');
   expect((await run('service ls')).match(/8094->\d+/g)).toEqual(['8094->8080']);
 });
+
+test('a stack with the name of a service says that it takes the service over, and does not prune it', async () => {
+  const { run, running } = await published();
+  await run(`service create --name app ${image}`);
+  expect(await run(`${deploy} --prune`)).toContain('the existing service app becomes part');
+  expect(running().map((one) => one.service)).toContain('app');
+  expect(await run(deploy)).not.toContain('becomes part');
+});

@@ -1,12 +1,15 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
+import type { Deployment } from '../../model/deployment.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
+import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { get, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
 import { hasAnonymousVolumes, isOverlapping } from './locations/mounts.ts';
+import { deployedServices } from './releases/begin-release.ts';
 import { problem } from './stack-objects.ts';
 
 /** A container that starts beside the one it replaces can't take over its anonymous volumes. */
@@ -79,4 +82,22 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
       : 'if you removed or renamed the service, run the command again with --remove-orphans',
     path: 'services',
   });
+}
+
+/** `service create` has made an application of this name, which now gets a compose file. */
+export function adoptionWarnings(
+  view: View,
+  { project: { name }, workingDir }: Deployment,
+): Diagnostic[] {
+  const project = get(view, 'project', name);
+  if (workingDir === '' || !deployedServices(view, name).some((one) => isAlone(one, project))) return [];
+  return [
+    problem({
+      severity: 'warning',
+      code: 'CLUSTER_NAME_IN_USE',
+      message: `the existing service ${name} becomes part of this application, with the name ${name}_${name}`,
+      hint: 'add it to the compose file, or a later --prune or --remove-orphans removes it',
+      path: 'services',
+    }),
+  ];
 }

@@ -8,7 +8,7 @@ import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import { withoutEmptyItems } from '../../model/empty-items.ts';
 import type { ServiceObject, ServiceRefs, ServiceRun, ServiceVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
-import { isStandalone } from '../../model/standalone.ts';
+import { isAlone, isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { checkAutoscale, withAutoscaledCounts } from '../autoscale/deployment.ts';
@@ -57,7 +57,13 @@ import {
   type StackContext,
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
-import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './stack-warnings.ts';
+import { deployedServices } from './releases/begin-release.ts';
+import {
+  adoptionWarnings,
+  freshVolumeWarnings,
+  orphanWarning,
+  renamedVolumeWarnings,
+} from './stack-warnings.ts';
 import { hasTriggers, isOfStack, isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
@@ -250,6 +256,7 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
     ...harms,
+    ...adoptionWarnings(view, deployment),
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
@@ -502,7 +509,8 @@ function orphansOf(view: View, deployment: Deployment): ServiceObject[] {
     ...Object.keys(deployment.project.services),
     ...(deployment.disabledServices ?? []),
   ]);
-  return servicesOfProject(view, deployment.project.name).filter(
-    (one) => one.run === undefined && !known.has(one.name) && one.desired !== 'removed',
+  const { name } = deployment.project;
+  return deployedServices(view, name).filter(
+    (one) => !known.has(one.name) && !isAlone(one, get(view, 'project', name)),
   );
 }

@@ -130,7 +130,7 @@ export const intended: readonly Intended[] = [
     explains: ({ aspect, docker, service }, { step, ours }) =>
       /compose create|--no-start/.test(step.replace('--profile tools ', '')) &&
       aspect === 'state' &&
-      docker.includes('created') &&
+      /created|stopped/.test(docker) &&
       (containersOf(ours.before, service).some((one) => one.pid !== 0 || one.state === 'crashing') ||
         service.endsWith('_init')),
   },
@@ -294,7 +294,7 @@ export const intended: readonly Intended[] = [
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: (_, { step, docker, ours }) =>
       ours.code === 0 &&
-      (/is missing dependency|a conflicting target|: disabled|already attached|mode change/.test(
+      (/is missing dependency|a conflicting target|: disabled|already attached|mode change|network with name \w+ already/.test(
         docker.stderr,
       ) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||

@@ -13,7 +13,8 @@ import {
 } from '../../../model/data/database-server.ts';
 import { clusterGap } from '../../../model/node-version.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import { isStandalone } from '../../../model/standalone.ts';
+import { comesBackAfterReboot, restartPolicyOf } from '../../restart.ts';
+import { endCommand, isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { applyChanges } from '../../state/apply.ts';
@@ -207,16 +208,17 @@ function refusal(view: View, server: Server, rival: Server): Diagnostic {
   const [{ service, place }, other] = [server, rival.service];
   const containerName = activeTasks(view, other)[0]?.containerName ?? other.name;
   const isContainer = other.run !== undefined || isStandalone(other.projectName);
+  const returns = comesBackAfterReboot(restartPolicyOf(other.spec), false);
   const stop = isContainer
-    ? `flotilla stop ${containerName}`
-    : `flotilla app stop -p ${other.projectName} ${other.name}`;
+    ? `flotilla stop ${containerName}${returns ? ` && flotilla update --restart no ${containerName}` : ''}`
+    : endCommand({ projectName: other.projectName, serviceName: other.name }, returns ? 'down' : 'stop');
   return problem({
     severity: severityOf(server, rival),
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `service ${service.run?.of ?? service.name} would start a second database server on ${placeText(place)}, ` +
       `where container ${containerName} runs; two servers can destroy a database's files`,
-    hint: `give it data of its own, or stop the other server first: ${stop}`,
+    hint: `give it data of its own, or end the other server first: ${stop}`,
     path: `services.${service.name}.volumes`,
   });
 }
