@@ -82,3 +82,30 @@ test('a stack with the name of a service says that it takes the service over, an
   expect(running().map((one) => one.service)).toContain('app');
   expect(await run(deploy)).not.toContain('becomes part');
 });
+
+test('`down -v` of a service keeps a volume that another one has through `volumes_from`', async () => {
+  const { run, write } = await published();
+  const services = { web: { image, volumes: ['data:/data'] }, worker: { image, volumes_from: ['web'] } };
+  write(services, { volumes: { data: {} } });
+  await run('compose up -d');
+  expect(await run('compose down -v web')).toContain('volume app_data stays');
+  expect(await run('volume ls -q')).toContain('app_data');
+});
+
+test('the correction of a failed deployment is warned of its renamed volume, too', async () => {
+  const { run, attempt, write, release } = await published();
+  const depends_on = { init: { condition: 'service_completed_successfully' } };
+  const declare = (key: string, init: string) =>
+    write(
+      { init: { image: init }, web: { image, depends_on, volumes: [`${key}:/data`] } },
+      { volumes: { [key]: {} } },
+    );
+  release(1, 'good', 'finishes');
+  release(2, 'bad', 'crashes');
+  declare('data', 'good:latest');
+  await run('compose up -d');
+  declare('files', 'bad:latest');
+  expect(await attempt('compose up -d --atomic')).toMatch(/^failed/);
+  declare('files', 'good:latest');
+  expect(await run('compose up -d')).toContain('its data stays in volume app_data');
+});

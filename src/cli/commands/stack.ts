@@ -58,6 +58,8 @@ const deployCommand = defineCommand('stack deploy', runDeploy, (command) =>
 async function runDeploy({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const resolveImage =
     wordOf('--resolve-image', options['resolveImage'], ['always', 'changed', 'never']) ?? 'always';
+  if (names[0] === '')
+    context.err.write("warning: the stack's name is empty, so it is named like a Compose project\n");
   const up = [
     ...(options['quiet'] === true ? ['--progress', 'quiet'] : []),
     ...['-p', names[0] ?? ''],
@@ -142,7 +144,11 @@ const rmCommand = defineCommand('stack rm', runRm, (command) =>
 );
 
 async function runRm({ args: names }: Parsed, context: CliContext): Promise<void> {
-  await eachName(context, names, (name) => runCompose(['-p', name, 'down'], context, {}));
+  await eachName(context, names, async (name) => {
+    // To Compose, an empty name means the project of the directory.
+    if (name === '') await existing(await context.daemon(), name);
+    await runCompose(['-p', name, 'down'], context, {});
+  });
 }
 
 async function existing(client: ApiClient, name: string): Promise<string> {

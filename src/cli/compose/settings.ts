@@ -42,7 +42,7 @@ export function readSettings(
       limitOf('COMPOSE_PARALLEL_LIMIT', valueOf('COMPOSE_PARALLEL_LIMIT')),
     isStatusOnStdout: isOn('COMPOSE_STATUS_STDOUT'),
     areOrphansIgnored: isOn('COMPOSE_IGNORE_ORPHANS'),
-    areOrphansRemoved: isOn('COMPOSE_REMOVE_ORPHANS'),
+    areOrphansRemoved: flags.stack === undefined && isOn('COMPOSE_REMOVE_ORPHANS'),
   };
   return { settings, findings: findingsOf(valueOf, command, flags) };
 }

@@ -24,6 +24,7 @@ import { hasOwnData } from './locations/own-data.ts';
 import { canBeSetAside, type Dropping, isBeingRemoved } from './locations/set-aside.ts';
 import { isGlobal } from './neighbours.ts';
 import { nextRestartCount } from './replica.ts';
+import { volumesSourcesOf } from '../../model/services/borrowed.ts';
 import { refuseReplicas } from './replicas.ts';
 import { withLastChange } from './service-change.ts';
 import { volumeKeysOf } from './stack-refs.ts';
@@ -200,7 +201,12 @@ export function decideDown(view: View, options: DownOptions): Change[] {
   const isFree = (kind: 'networks' | 'volumes', id: string): boolean =>
     servicesUsing(view, kind, id).every((one) => leaving.includes(one));
   if (!isWhole) {
-    const volumes = volumesOfServices(view, options).filter((one) => isFree('volumes', one.id));
+    const isLent = staying.some(({ spec }) =>
+      volumesSourcesOf(spec).some(({ name }) => options.services.includes(name)),
+    );
+    const volumes = volumesOfServices(view, options).filter(
+      (one) => !isLent && isFree('volumes', one.id),
+    );
     // They are only removed if they can be set aside.
     const removed = volumes.filter((one) => one.nodeId === null || canBeSetAside(view, one));
     return [...changes, ...removed.map((one) => patch<'volume'>(one, { desired: 'removed' }))];

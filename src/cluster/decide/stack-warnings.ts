@@ -6,7 +6,7 @@ import type { Mount } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
-import { get, tasksOfService, type View } from '../state/view.ts';
+import { get, revisionsOfProject, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
 import { hasAnonymousVolumes, isOverlapping } from './locations/mounts.ts';
 import { deployedServices } from './releases/begin-release.ts';
@@ -47,7 +47,7 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
     if (next.kind !== 'service' || before === undefined) return [];
     return (next.spec.volumes ?? []).flatMap(({ type, source = '', target }) => {
       const id = next.refs.volumes[source] ?? '';
-      if (type !== 'volume' || id === '' || get(view, 'volume', id) !== undefined) return [];
+      if (type !== 'volume' || id === '' || !isFresh(view, id)) return [];
       const mounts = before.spec.volumes ?? [];
       // A new version may keep its files one directory up, as PostgreSQL 18 does.
       const isNearby = (one: Mount): boolean => isOverlapping(one.target ?? '', target ?? '');
@@ -66,6 +66,17 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
       });
     });
   });
+}
+
+/** Whether a volume doesn't exist yet, or was made for a deployment that has failed. */
+function isFresh(view: View, id: string): boolean {
+  const volume = get(view, 'volume', id);
+  return (
+    volume === undefined ||
+    revisionsOfProject(view, volume.projectName ?? '').some(
+      ({ createdMs, deployment }) => createdMs === volume.createdMs && deployment?.error !== undefined,
+    )
+  );
 }
 
 export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Diagnostic {

@@ -224,7 +224,10 @@ export function* edit(now: () => Drawing, version: number): Generator<Step> {
     addition: () => (free.length > 0 ? newService(now, pick(random, free)) : []),
     renaming: () =>
       free.length > 0 && !oneOffs.includes(name) ? [`move ${name} ${pick(random, free)}`] : [],
-    removal: () => (names.length > 2 ? [`unset ${name}`] : []),
+    removal: () => [
+      ...(names.length > 2 ? [`unset ${name}`] : []),
+      ...(drawing.kind === 'swarm' && chance(random, 30) ? ['write .env COMPOSE_REMOVE_ORPHANS=1'] : []),
+    ],
     declaration: () => [declaration(drawing)],
     key: () => [keyChange(drawing, name)],
   };

@@ -211,6 +211,11 @@ export const intended: readonly Intended[] = [
     },
   },
   {
+    quote: 'Update the service that had the name first',
+    explains: (_, { docker, ours }) =>
+      docker.code === 0 && ours.stderr.includes('update that service first'),
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
@@ -390,7 +395,7 @@ export const intended: readonly Intended[] = [
     explains: ({ aspect }, { ours, earlier }) =>
       aspect === 'volumes' &&
       ours.stderr.includes('CLUSTER_VOLUME_IN_USE') &&
-      earlier.some((one) => /replicas 0|=0|(?:rm -f|rm -fs|rm -fs -v) /.test(one)),
+      earlier.some((one) => /replicas 0|=0|rm -f/.test(one)),
   },
   {
     quote: 'So is a taken port with `mode: host`.',

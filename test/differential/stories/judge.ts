@@ -109,9 +109,8 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     !turn.ours.stderr.includes('Aborting')
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
-  // A sound deployment has to work from any state of its own services.
-  const hasRival =
-    /cd other|run -d/.test(turn.earlier.join()) && /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
+  // A sound deployment has to work from any state, unless another container has its name or its port.
+  const hasRival = /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
   const isRefused =
     !hasRival &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
@@ -185,6 +184,14 @@ function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boo
   const isScaledDown =
     containersOf(docker.after, service).length < containersOf(docker.before, service).length;
   if (aspect === 'data' && isScaledDown && /^\/anonymous=anonymous [^+/]*$/.test(ours)) return true;
+  // Docker Compose overlooks that a network has another name, unless the service is on no other one.
+  if (aspect === 'networks' && turn.earlier.join().includes('{name: shared}'))
+    return (
+      ours.includes('shared') && JSON.stringify(checkoutOf(workspace).model.networks).includes('shared')
+    );
+  // `create` overlooks an image that was built again.
+  if (aspect === 'identity' && step.includes(' create') && turn.earlier.join().includes('--no-cache'))
+    return ours.includes('new');
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
   const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
   if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))

@@ -60,7 +60,8 @@ export class Player {
     const args = step
       .replace(/^interrupt | &$/, '')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service))
-      .split(' ');
+      .split(' ')
+      .map((word) => (word === '""' ? '' : word));
     const child = this.#stage.start(this.#workspace.cwd, args);
     const ended = runProcess(() => child, {
       timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),

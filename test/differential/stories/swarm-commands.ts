@@ -27,7 +27,8 @@ export function swarmCommand(drawing: Drawing, version: number): Step {
     `service rm ${serviceOf(drawing)}`,
     serviceCreate(drawing),
     serviceCreate(drawing),
-    `stack rm ${stack}`,
+    // A script's variable may be empty.
+    `stack rm ${pick(random, [stack, stack, stack, '""'])}`,
     cleanUp(drawing),
     pick(random, [
       `secret create ${stack}_token token.txt`,

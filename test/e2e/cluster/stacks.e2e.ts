@@ -148,3 +148,17 @@ test('`run` says on which node its path is', async () => {
   ]);
   expect(stderr).toContain(`${worker.dir} is a path on that node`);
 }, 120_000);
+
+test('`stack` takes neither its name nor `--prune` from the settings of Compose', async () => {
+  const cwd = join(manager.dir, 'plain');
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, '.env'), 'COMPOSE_REMOVE_ORPHANS=1\n');
+  for (const name of ['one', 'two']) {
+    const services = { [name]: { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL' } };
+    writeFileSync(join(cwd, 'compose.yaml'), JSON.stringify({ services }));
+    await manager.ok(['stack', 'deploy', '-c', 'compose.yaml', 'plain'], { cwd });
+  }
+  await expect(manager.ok(['stack', 'rm', ''], { cwd })).rejects.toThrow('nothing found in stack');
+  expect((await manager.ok(['stack', 'services', '-q', 'plain'])).trim().split('\n')).toHaveLength(2);
+  await manager.ok(['stack', 'rm', 'plain']);
+});
