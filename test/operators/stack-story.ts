@@ -94,7 +94,7 @@ async function play(
   else if (step.startsWith('end-process'))
     machines.find(({ engine }) => engine.containers.get(id) !== null)?.engine.exit(id, 137);
   else {
-    const text = await attempt(step.replace(/@\w+/, id), machine, dir);
+    const text = await attempt(step.replace(/@\w+/, id).replace('""', "''"), machine, dir);
     return { code: text.startsWith('ok') ? 0 : 1, stderr: text };
   }
   return { code: 0, stderr: '' };

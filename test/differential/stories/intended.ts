@@ -307,8 +307,12 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'A change of `placement` replaces the containers',
-    explains: ({ aspect }, { step }) =>
-      aspect === 'identity' && /--(?:constraint|placement-pref|replicas-max)/.test(step),
+    // Swarm then also keeps them for the next change of a port.
+    explains: ({ aspect }, { step, earlier }) =>
+      aspect === 'identity' &&
+      (step.includes('--publish') ? earlier : [step]).some((one) =>
+        /--(?:constraint|placement-pref|replicas-max)/.test(one),
+      ),
   },
   {
     quote: 'A missing external volume is an error.',
