@@ -5,6 +5,7 @@ import {
   containersOf,
   definitionOf,
   isDeployment,
+  serves,
   servicesIn,
   type Turn,
   verbOf,
@@ -196,7 +197,7 @@ export const intended: readonly Intended[] = [
   {
     quote: 'With `start-first` and a port in host mode, the old container stops first.',
     explains: ({ service }, turn) =>
-      isUntouched(turn.docker, service) &&
+      (isUntouched(turn.docker, service) || !serves(turn.docker.after, service)) &&
       [/mode\W+host/, /start-first/].every((pattern) =>
         [...turn.earlier, turn.step].some((one) => pattern.test(one)),
       ),
@@ -405,7 +406,7 @@ export const intended: readonly Intended[] = [
     quote: 'So is a taken port with `mode: host`.',
     // Swarm's task waits instead, and starts when the other service is removed.
     explains: (one, { step, earlier, ours }) =>
-      (ours.stderr.includes('CLUSTER_PORT_IN_USE') ||
+      (/CLUSTER_PORT_IN_USE|no such service/.test(ours.stderr) ||
         (/^(?:stack|service) rm/.test(step) && one.ours === '')) &&
       !step.startsWith('compose ') &&
       earlier.some((one) => /mode\W+host/.test(one)),
