@@ -1,4 +1,4 @@
-import type { Port, Project, Service } from '../model/project.ts';
+import type { Project, Service } from '../model/project.ts';
 import { isJob, replicasIn, stackLabel } from '../model/services/service-kinds.ts';
 
 type Deploy = NonNullable<Service['deploy']>;
@@ -23,7 +23,7 @@ export function asStack(project: Project): {
     const isMany = replicasIn(given) > 1 || given.deploy?.mode?.startsWith('global') === true;
     if (containerName !== undefined && isMany)
       warnings.push(`service ${name} has several containers; ignoring its container_name`);
-    const service = withLastTargets(isMany ? unnamed : given);
+    const service = isMany ? unnamed : given;
     const restarted = awaited.has(name) ? service : withSwarmRestarts(service);
     const deploy = deployOf(restarted);
     const image = service.image === undefined ? {} : { 'com.docker.stack.image': service.image };
@@ -44,21 +44,6 @@ export function asStack(project: Project): {
     },
     warnings,
   };
-}
-
-/** In Swarm, a later file gives a published port another target. Compose would keep both entries. */
-function withLastTargets(service: Service): Service {
-  const { ports } = service;
-  const keyOf = ({ published, protocol, host_ip }: Port): string =>
-    [published, protocol, host_ip].join();
-  const isReplaced = (port: Port, index: number): boolean =>
-    /^[1-9]\d*$/.test(port.published ?? '') &&
-    (ports ?? [])
-      .slice(index + 1)
-      .some((one) => keyOf(one) === keyOf(port) && one.target !== port.target);
-  return ports?.some(isReplaced) === true
-    ? { ...service, ports: ports.filter((one, index) => !isReplaced(one, index)) }
-    : service;
 }
 
 /** Swarm restarts a service whenever it ends or is unhealthy, unless its policy says otherwise. */

@@ -16,6 +16,8 @@ import { loadGenerating } from './revisions/generated-variables.ts';
 import { keptScale, withSource } from './revisions/keep-source.ts';
 import { openSource } from './revisions/open-source.ts';
 import { planWithLogins, withKnownLists } from './older-leader.ts';
+import { withLastTargets } from '../model/services/port-targets.ts';
+import type { Project } from '../model/project.ts';
 
 /** The defaults are those of `compose up --detach`. */
 export type DeployOptions = Omit<Access, 'client'> &
@@ -66,7 +68,8 @@ export async function* deployLoaded(
   // A committed `.env` has defaults, which are meant to be replaced.
   if (Object.keys(variables).length > 0 && origin === undefined)
     yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);
-  const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
+  const plain = yield* withOneTargetPerPort(project);
+  const stack = options.isStack === true ? asStack(plain) : { project: plain, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };
   const isLookedUp = (deployment.resolveImage ?? 'never') !== 'never' && options.build !== true;
   const wanted = isLookedUp ? await withoutPulledBuilds(stack.project, { client }) : stack.project;
@@ -127,4 +130,18 @@ function nothingSelected(disabled: readonly string[]): AppError {
       ? 'the file has no services'
       : `no active profile enables ${names}: name a service, or select a profile with --profile`;
   return new AppError({ code: 'CLI_NO_SERVICE_SELECTED', message: 'no service selected', hint });
+}
+
+/** An override file that changes the target of a port adds an entry, instead of replacing the first one. */
+async function* withOneTargetPerPort(project: Project): Reporting<Project> {
+  const services = { ...project.services };
+  for (const [name, service] of Object.entries(project.services)) {
+    const ports = withLastTargets(service.ports ?? []);
+    for (const { published, target } of service.ports?.filter((one) => !ports.includes(one)) ?? []) {
+      services[name] = { ...service, ports };
+      const message = `service ${name} publishes port ${published} again with another target; ignoring ${published}:${target}`;
+      yield { kind: 'warning', message };
+    }
+  }
+  return { ...project, services };
 }

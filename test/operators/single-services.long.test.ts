@@ -66,13 +66,14 @@ test('adding a limit that the file has already replaces no container', async () 
   expect(running().map((one) => one.id)).toEqual(before);
 });
 
-test('a published port leads to one target', async () => {
-  const { run, attempt, write } = await published();
+test('a published port leads to its last target', async () => {
+  const { run, write } = await published();
   write({ web: { image, ports: ['8094:80', '8094:8080'] } });
-  expect(await attempt('compose up -d')).toContain('publishes port 8094/tcp twice, to 80 and 8080');
+  expect(await run('compose up -d')).toContain('ignoring 8094:80');
   await run(deploy);
-  expect(await attempt('service update --publish-add 8094:81 app_web')).toContain('twice');
   expect((await run('service ls')).match(/8094->\d+/g)).toEqual(['8094->8080']);
+  await run('service update --publish-add 8094:81 app_web');
+  expect((await run('service ls')).match(/8094->\d+/g)).toEqual(['8094->81']);
 });
 
 test('a stack with the name of a service says that it takes the service over, and does not prune it', async () => {

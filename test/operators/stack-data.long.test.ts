@@ -153,3 +153,16 @@ test('`run` uses the volume that a global service has on the node of the command
   const other = machines.find(({ name }) => name === 'n2');
   expect(await run('volume rm app_data', other)).toMatch(/Its data on n[13] and n[13] is kept/);
 });
+
+test('`run` finds the data of a service although a global one has copies of its volume', async () => {
+  const { run, write, machines } = await published('manager', 'manager');
+  const deploys = { placement: { constraints: ['node.hostname == n1'] } };
+  const db = { image, volumes: ['data:/data'], deploy: deploys };
+  write(
+    { db, agent: { image, volumes: ['data:/data:ro'], deploy: { mode: 'global' } } },
+    { volumes: { data: {} } },
+  );
+  await run(deploy);
+  await run(`run -d -v app_data:/data ${image}`, machines[1]);
+  expect(machines.map((one) => one.runningContainers.length)).toEqual([3, 1, 1]);
+});

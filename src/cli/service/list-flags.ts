@@ -1,6 +1,7 @@
 import type { Port, Service, ServiceNetwork } from '../../model/project.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
+import { withLastTargets } from '../../model/services/port-targets.ts';
 import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
 import { longMount } from '../run/mount-flag.ts';
@@ -95,7 +96,7 @@ export const listFlags: readonly ListFlag[] = [
       const textOf = ({ published = '', target, protocol = 'tcp', mode = 'ingress' }: Port): string =>
         `${published}:${target}/${protocol}/${mode}`;
       const texts = new Set(added.map(textOf));
-      return { ports: [...ports.filter((one) => !texts.has(textOf(one))), ...added] };
+      return { ports: withLastTargets([...ports.filter((one) => !texts.has(textOf(one))), ...added]) };
     },
     remove: (values, { ports = [] }) => {
       const gone = values.flatMap((one) => portsNamedBy(one, ports));

@@ -201,11 +201,10 @@ export function decideDown(view: View, options: DownOptions): Change[] {
   const isFree = (kind: 'networks' | 'volumes', id: string): boolean =>
     servicesUsing(view, kind, id).every((one) => leaving.includes(one));
   if (!isWhole) {
-    const isLent = staying.some(({ spec }) =>
-      volumesSourcesOf(spec).some(({ name }) => options.services.includes(name)),
-    );
+    const lenders = staying.flatMap(({ spec }) => volumesSourcesOf(spec).map((one) => one.name));
+    const lent = volumesOfServices(view, { ...options, services: lenders });
     const volumes = volumesOfServices(view, options).filter(
-      (one) => !isLent && isFree('volumes', one.id),
+      (one) => !lent.includes(one) && isFree('volumes', one.id),
     );
     // They are only removed if they can be set aside.
     const removed = volumes.filter((one) => one.nodeId === null || canBeSetAside(view, one));
@@ -270,7 +269,7 @@ export function heldBack(
       const users = userNames(servicesUsing(view, 'volumes', id));
       const message =
         users === ''
-          ? `volume ${name} stays, because it can't be set aside; to remove it: flotilla volume rm ${name}`
+          ? `volume ${name} stays, because it is used through volumes_from, or can't be set aside; to remove it: flotilla volume rm ${name}`
           : `volume ${name} is still in use by ${users}: it is kept`;
       return { code: 'CLUSTER_VOLUME_IN_USE', message };
     });

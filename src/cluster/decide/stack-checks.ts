@@ -11,14 +11,13 @@ import {
 } from '../../base/cidr.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { limits } from '../../base/limits.ts';
-import { isEqual } from '../../base/record.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { NetworkObject, NodeObject } from '../../model/objects.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
 import type { TaskPort } from '../../model/task-object.ts';
 import type { IpamPool, Network, Service } from '../../model/project.ts';
 import { parseDriverMtu } from '../lower/network-options.ts';
-import { allOf, servicesOfProject, type View } from '../state/view.ts';
+import { allOf, type View } from '../state/view.ts';
 import { overlapError } from './allocate.ts';
 import { fixedPort } from './allocate-ports.ts';
 import { networkKeysOf } from './namespaces.ts';
@@ -280,7 +279,7 @@ function checkConstraints(chosen: readonly (readonly [string, Service])[]): Diag
 }
 
 /**
- * A single host port can only lead to one port of one service. For ranges, a free port is chosen later.
+ * A single host port can only be published by one service of a file. For ranges, a free port is chosen later.
  */
 export function checkPorts(
   view: View,
@@ -294,10 +293,8 @@ export function checkPorts(
     { readonly name: string; readonly port: TaskPort; readonly ownNodeOf: Service | null }[]
   >();
   const found: Diagnostic[] = [];
-  const deployed = servicesOfProject(view, deployment.project.name);
   for (const [name, spec] of chosen) {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, deployment.options) === 0) continue;
-    const isNew = !isEqual(deployed.find((one) => one.name === name)?.spec.ports, spec.ports);
     for (const [index, requested] of (spec.ports ?? []).entries()) {
       const port = fixedPort(requested, false);
       if (port === null) continue;
@@ -305,24 +302,14 @@ export function checkPorts(
       const ownNodeOf = requested.mode === 'host' ? spec : null;
       const rival = same.find(
         (one) =>
-          clashes(one.port, port) &&
-          (one.name === name
-            ? isNew && one.port.hostIp === port.hostIp && one.port.containerPort !== port.containerPort
-            : !canKeepApart(view, one.ownNodeOf, ownNodeOf)),
+          one.name !== name && clashes(one.port, port) && !canKeepApart(view, one.ownNodeOf, ownNodeOf),
       );
       if (rival !== undefined && found.length < limits.diagnosticsMax)
         found.push(
           problem({
             code: 'CLUSTER_PORT_IN_USE',
-            ...(rival.name === name
-              ? {
-                  message: `service ${name} publishes port ${port.hostPort}/${port.protocol} twice, to ${rival.port.containerPort} and ${port.containerPort}`,
-                  hint: 'remove one of them; in an override file, `ports: !override` replaces the list',
-                }
-              : {
-                  message: `services ${rival.name} and ${name} both publish port ${port.hostPort}/${port.protocol}`,
-                  hint: 'change the port of one of them',
-                }),
+            message: `services ${rival.name} and ${name} both publish port ${port.hostPort}/${port.protocol}`,
+            hint: 'change the port of one of them',
             path: `services.${name}.ports[${index}]`,
           }),
         );

@@ -1,7 +1,7 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import type { ServiceObject } from '../../model/objects.ts';
+import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
@@ -47,7 +47,7 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
     if (next.kind !== 'service' || before === undefined) return [];
     return (next.spec.volumes ?? []).flatMap(({ type, source = '', target }) => {
       const id = next.refs.volumes[source] ?? '';
-      if (type !== 'volume' || id === '' || !isFresh(view, id)) return [];
+      if (type !== 'volume' || id === '') return [];
       const mounts = before.spec.volumes ?? [];
       // A new version may keep its files one directory up, as PostgreSQL 18 does.
       const isNearby = (one: Mount): boolean => isOverlapping(one.target ?? '', target ?? '');
@@ -55,6 +55,7 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
         mounts.find((one) => one.target === target) ?? mounts.find(isNearby) ?? {};
       const former = get(view, 'volume', before.refs.volumes[formerKey] ?? '');
       if (former?.nodeId == null || Object.values(next.refs.volumes).includes(former.id)) return [];
+      if (!isFresh(view, id, former)) return [];
       return problem({
         severity: 'warning',
         code: 'CLUSTER_DATA_LEFT_BEHIND',
@@ -68,15 +69,14 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
   });
 }
 
-/** Whether a volume doesn't exist yet, or was made for a deployment that has failed. */
-function isFresh(view: View, id: string): boolean {
+/** Whether a volume doesn't exist yet, or a failed deployment has made it to replace the former one. */
+function isFresh(view: View, id: string, former: VolumeObject): boolean {
   const volume = get(view, 'volume', id);
-  return (
-    volume === undefined ||
-    revisionsOfProject(view, volume.projectName ?? '').some(
-      ({ createdMs, deployment }) => createdMs === volume.createdMs && deployment?.error !== undefined,
-    )
+  if (volume === undefined) return true;
+  const making = revisionsOfProject(view, volume.projectName ?? '').find(
+    (one) => one.createdMs === volume.createdMs,
   );
+  return volume.createdMs > former.createdMs && making?.deployment?.error !== undefined;
 }
 
 export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Diagnostic {
@@ -98,7 +98,7 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
 /** `service create` has made an application of this name, which now gets a compose file. */
 export function adoptionWarnings(
   view: View,
-  { project: { name }, workingDir }: Deployment,
+  { project: { name, services }, workingDir }: Deployment,
 ): Diagnostic[] {
   const project = get(view, 'project', name);
   if (workingDir === '' || !deployedServices(view, name).some((one) => isAlone(one, project))) return [];
@@ -107,7 +107,10 @@ export function adoptionWarnings(
       severity: 'warning',
       code: 'CLUSTER_NAME_IN_USE',
       message: `the existing service ${name} becomes part of this application, with the name ${name}_${name}`,
-      hint: 'add it to the compose file, or a later --prune or --remove-orphans removes it',
+      hint:
+        name in services
+          ? 'it gets the definition from the compose file'
+          : 'add it to the compose file, or a later --prune or --remove-orphans removes it',
       path: 'services',
     }),
   ];

@@ -141,10 +141,17 @@ async function emptyMounts(findings: readonly Finding[], reporter: Reporter): Pr
 }
 
 /** In a cluster, a shell on another manager may have the compose file, but not the files that it mounts. */
-async function filesOfOtherNode({ loaded, origin, mounts, access }: Reporter): Promise<Remark[]> {
-  const missing = isShell(origin)
-    ? sourcesOf(mounts, 'source').filter((one) => !pathExistsSync(one))
-    : [];
+async function filesOfOtherNode({
+  loaded,
+  origin,
+  mounts,
+  access,
+  isLenient,
+}: Reporter): Promise<Remark[]> {
+  const missing =
+    isShell(origin) && isLenient !== true
+      ? sourcesOf(mounts, 'source').filter((one) => !pathExistsSync(one))
+      : [];
   const remarks: Remark[] = [];
   for (const path of missing) {
     if ((await runningFiles(loaded, path, access)).length === 0) continue;

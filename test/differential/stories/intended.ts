@@ -145,8 +145,10 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'A new label keeps the network.',
-    explains: ({ service }, turn) =>
+    explains: ({ aspect, service }, turn) =>
       isDeployment(turn) &&
+      definitionOf(turn, service).networks !== undefined &&
+      /^(?:state|identity)$/.test(aspect) &&
       hasEdited(turn, /^declare networks\.\w+ \{(?:labels|attachable|driver:)/) &&
       isUntouched(turn.ours, service) &&
       !isUntouched(turn.docker, service),
@@ -183,7 +185,9 @@ export const intended: readonly Intended[] = [
     explains: ({ aspect, service }, turn) => {
       const { build, image, pull_policy } = definitionOf(turn, service);
       const isBuilt = build !== undefined && (image !== undefined || pull_policy === 'build');
-      return turn.step.includes('--pull always') && isBuilt && aspect !== 'state';
+      return (
+        turn.step.includes('--pull always') && isBuilt && /^(?:identity|variables|files)$/.test(aspect)
+      );
     },
   },
   {
@@ -197,6 +201,7 @@ export const intended: readonly Intended[] = [
   {
     quote: 'With `start-first` and a port in host mode, the old container stops first.',
     explains: ({ service }, turn) =>
+      JSON.stringify(definitionOf(turn, service).ports ?? '').includes('host') &&
       (isUntouched(turn.docker, service) || !serves(turn.docker.after, service)) &&
       [/mode\W+host/, /start-first/].every((pattern) =>
         [...turn.earlier, turn.step].some((one) => pattern.test(one)),
@@ -215,6 +220,13 @@ export const intended: readonly Intended[] = [
     quote: 'Update the service that had the name first',
     explains: (_, { docker, ours }) =>
       docker.code === 0 && ours.stderr.includes('update that service first'),
+  },
+  {
+    quote: 'If a published port has two targets, the last one applies.',
+    explains: (_, { step, docker, ours }) =>
+      docker.code !== 0 &&
+      (ours.stderr.includes('again with another target') ||
+        (step.includes('--publish-add') && docker.stderr.includes('duplicate published ports'))),
   },
   {
     quote: 'A container that you `stop` stays stopped.',

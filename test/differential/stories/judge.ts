@@ -10,6 +10,7 @@ import type { Stage } from './stages.ts';
 import {
   containersOf,
   definitionOf,
+  isDeployment,
   type Finding,
   serves,
   servicesIn,
@@ -110,18 +111,25 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
   // A sound deployment has to work from any state, unless another container has its name or its port.
-  const hasRival = /(?:NAME|PORT)_IN_USE/.test(turn.ours.stderr);
+  const hasRival = turn.ours.before.containers.some(({ name, ports, state }) =>
+    [
+      `container name ${name} is taken`,
+      ...(state === 'stopped' ? [] : ports.map((port) => `port ${port}/`)),
+    ].some((text) => turn.ours.stderr.includes(text)),
+  );
   const isRefused =
     !hasRival &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
   // If only one engine has refused a change, they have other versions to return to.
-  const hasOtherPast =
+  const hasOtherVersions =
     turn.step.includes('rollback') &&
-    former.some((one) => differencesOf(one).some(({ aspect }) => aspect === 'exit'));
+    former.some(
+      (one) => isDeployment(one) && differencesOf(one).some(({ aspect }) => aspect === 'exit'),
+    );
   const isCompared = (one: Finding): boolean =>
-    (isComparable(turn) && !hasOtherPast && isTelling(one, turn)) ||
+    (isComparable(turn) && !hasOtherVersions && isTelling(one, turn)) ||
     (isRefused && one.aspect === 'exit');
   // Once the engines have parted, their volumes may have other marks for good.
   const hasParted = former.some((one) =>
@@ -145,7 +153,9 @@ function followsDependency({ aspect, service }: Difference, turn: Turn): boolean
   const followed = needsOf({ depends_on: restarting, network_mode, volumes_from });
   return (
     aspect === 'identity' &&
-    differencesOf(turn).some((one) => followed.some((name) => one.service.endsWith(`_${name}`)))
+    differencesOf(turn).some(
+      (one) => one.aspect === 'identity' && followed.some((name) => one.service.endsWith(`_${name}`)),
+    )
   );
 }
 
@@ -171,7 +181,7 @@ function followsReplacement(
     : /^(?:files|scratch)$/.test(aspect) && now.length === 0;
 }
 
-/** Whether Docker has lost its own race, has missed a failure in a dry run, or runs an older file than the user's. */
+/** Whether a difference is one of Docker's known faults. */
 function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boolean {
   const { step, docker, workspace } = turn;
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
@@ -179,7 +189,8 @@ function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boo
   // `restart` starts a container while the one whose network it shares is down.
   if (docker.stderr.includes('namespace path: lstat')) return true;
   // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
-  if (step.includes('--dry-run')) return aspect === 'exit';
+  if (step.includes('--dry-run'))
+    return aspect === 'exit' && (docker.code !== 1 || docker.stderr.includes('No such image'));
   // If it scales outdated replicas down, Docker Compose may keep the anonymous volume of the last instead of the first.
   const isScaledDown =
     containersOf(docker.after, service).length < containersOf(docker.before, service).length;

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Outcome } from './reference.ts';
 import type { Container, Scene } from './scene.ts';
 import {
@@ -110,7 +111,11 @@ function waitsForDependencies(turn: Turn, { before, after }: Outcome): Finding[]
     after.containers
       .filter(({ id, state }) => state !== 'created' && !before.containers.some((one) => one.id === id))
       // A container in the network of its dependency is made anew when that one is rolled back.
-      .filter(({ service }) => definitionOf(turn, service).network_mode === undefined)
+      .filter(
+        ({ service, variables }) =>
+          definitionOf(turn, service).network_mode === undefined ||
+          !containersOf(before, service).some((one) => isDeepStrictEqual(one.variables, variables)),
+      )
       .filter(({ service }) =>
         Object.entries(services[service.replace(/^[^_]+_/, '')]?.depends_on ?? {}).some(failsToWait),
       )

@@ -1,6 +1,8 @@
 import type { Deployment } from '../../../model/deployment.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import { allOf, type View } from '../../state/view.ts';
+import { isGlobal } from '../neighbours.ts';
+import { servicesUsing } from '../users.ts';
 import { volumeKeysOf } from '../stack-refs.ts';
 import { boundPaths, isLocalVolume, isOverlapping } from './mounts.ts';
 import { locationsOf } from './record.ts';
@@ -26,8 +28,7 @@ export function nodeOfRun(
     (one) =>
       names.includes(one.name) && one.desired === 'present' && one.nodeId !== null && isLocalVolume(one),
   );
-  if (volume?.nodeId != null)
-    return nodesWithVolume(view, volume).includes(ownId) ? ownId : volume.nodeId;
+  if (volume?.nodeId != null) return nodesForRun(view, volume).includes(ownId) ? ownId : volume.nodeId;
   const paths = boundPaths({ spec, refs: noRefs });
   const nodeIds = locationsOf(view, project.name)
     .filter(
@@ -37,7 +38,14 @@ export function nodeOfRun(
   return nodeIds.includes(ownId) ? ownId : (nodeIds[0] ?? ownId);
 }
 
-/** The nodes that have data in a volume. Each container of a global service has its own. */
+/** Where a one-off container may use a volume. A service that is not global has the data that counts. */
+export function nodesForRun(view: View, volume: VolumeObject): string[] {
+  const users = servicesUsing(view, 'volumes', volume.id).filter((one) => one.run === undefined);
+  const all = nodesWithVolume(view, volume);
+  return users.length > 0 && users.every(isGlobal) ? all : all.slice(0, 1);
+}
+
+/** The nodes that have data in a volume, beginning with its own. Each container of a global service has its own. */
 export function nodesWithVolume(view: View, { id, nodeId, projectName }: VolumeObject): string[] {
   const copies = locationsOf(view, projectName ?? '').filter(
     (one) => one.kind === 'volume' && one.source === id,

@@ -8,7 +8,7 @@ import { get, type View } from '../../state/view.ts';
 import { patch, put, remove, unstored } from '../draft.ts';
 import { isCopy } from '../locations/copies.ts';
 import { isLocalVolume } from '../locations/mounts.ts';
-import { nodesWithVolume } from '../locations/run-node.ts';
+import { nodesForRun } from '../locations/run-node.ts';
 import { type Location, locationsOf } from '../locations/record.ts';
 import { lossTies } from '../locations/rescue.ts';
 import { isGlobal, neighboursOf } from '../neighbours.ts';
@@ -52,7 +52,7 @@ export class VolumeBook {
       const ties = this.#tie(volume, this.#nodes.get(volume?.id ?? '') ?? volume?.nodeId ?? null);
       return service.run === undefined || volume?.nodeId == null
         ? ties
-        : ties.map((one) => ({ ...one, nodeIds: nodesWithVolume(this.#view, volume) }));
+        : ties.map((one) => ({ ...one, nodeIds: nodesForRun(this.#view, volume) }));
     });
   }
 
