@@ -19,8 +19,8 @@ export class ProjectError extends AppError {
 /** The file is on no disk, and may be older than the files that it no longer fits. */
 function withOverrideHint(reason: Diagnostic): Diagnostic {
   if (reason.file !== overridePath) return reason;
-  const own = "this is the application's stored override file: see flotilla override --help";
-  return { ...reason, hint: reason.hint === undefined ? own : `${reason.hint}; ${own}` };
+  const own = "this is the application's override file: see flotilla override --help";
+  return { ...reason, hint: reason.hint === undefined ? own : `${reason.hint} (${own})` };
 }
 
 /** What a project was loaded from, for errors that are found later. */

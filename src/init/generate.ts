@@ -64,7 +64,7 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
       options.mounted?.some((one) => isWithin(recipe.workDir ?? '/', one)) === true
         ? []
         : [
-            'If the server writes a database or uploads to a directory, name it: ' +
+            'If your program keeps uploads or a database in a directory, make that a volume: ' +
               options.suggest('--volume DIRECTORY'),
           ]),
       ...[...processes].map(

@@ -20,7 +20,7 @@ test.for([
 });
 
 test.for([
-  [{ at: '2h' }, 'its oldest one is of 2026-03-01T14:20:00Z'],
+  [{ at: '2h' }, 'its oldest one is from 2026-03-01T14:20:00Z'],
   [{ at: '2026-03-01T16:00Z' }, 'is in the future'],
   [{ at: '2026-02-30' }, 'a day that its month does not have'],
   [{ at: '2026-02-29T00:30:30+05:30' }, 'a day that its month does not have'],

@@ -251,7 +251,7 @@ test('`why` names the reason of a replacement, and what a failure has caused or 
   const shop = new Shop({ app: app(1) }, { 'app:2': unhealthy });
   const why = (): string =>
     explainService(shop.view, { projectName: 'shop', serviceName: 'app', nowMs: shop.nowMs }).join('\n');
-  expect(why()).toContain('if that update fails, it is left as it is once it has started');
+  expect(why()).toContain('if that update fails, it is only rolled back if it never starts');
   shop.deploy({ app: app(2) });
   expect(why()).toMatch(/is not rolled back.*\n.*image: app:1 → app:2\n.*rollback -p shop 1/);
   shop.deploy({ app: app(3, { volumes: [] }) });

@@ -163,6 +163,6 @@ describe('an override file', () => {
     const { run, write, attempt } = await shop();
     await run('ingress add app shop.localhost');
     write({ site: web });
-    expect(await attempt('compose up -d')).toMatch(/^failed[^]*stored override file/);
+    expect(await attempt('compose up -d')).toMatch(/^failed[^]*application's override file/);
   });
 });

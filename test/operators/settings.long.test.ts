@@ -95,7 +95,7 @@ describe('a rollback', () => {
     const { up, attempt, override, state } = await shop();
     await up({ web: web() });
     await override({ web: { environment: { A: '1' } } });
-    expect(await attempt('rollback -p app')).toMatch(/^failed[^]*no earlier revision/);
+    expect(await attempt('rollback -p app')).toMatch(/^failed[^]*no earlier code/);
     await up({ web: web(), worker: web() });
     await override({ worker: { environment: { A: '1' } } });
     const before = state();

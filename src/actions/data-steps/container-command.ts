@@ -192,7 +192,7 @@ function checkEnd(
   const reason = session.failure()?.message ?? messages.trim();
   if (code !== 0)
     throw backupFailure(
-      `the command in ${container.name} has ended with ${code}: ${reason}`,
+      `the command in ${container.name} has ended with ${code}: ${reason || 'no output'}`,
       undefined,
       {
         // A database may be restarting. With 126 and 127, the shell says that it can't run the command.

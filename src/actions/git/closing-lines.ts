@@ -30,7 +30,7 @@ export function closingOf(
   else if (trial !== undefined)
     lines.push(
       `On trial for ${humanDuration(trial.durationMs / 1000).toLowerCase()}: if its containers keep crashing or ` +
-        'stay unhealthy, this version is taken back where its data allows that',
+        'stay unhealthy, the former version returns, unless this one may have changed a volume',
     );
   return { lines, ...(down.length > 0 && { message: downText(down) }) };
 }

@@ -304,9 +304,7 @@ export class CommitRun {
     }
     const end = this.#failure(error);
     if (!isUnreachable(error, source)) return end;
-    this.log.add(
-      `This is tried again when the server answers. To try it now: flotilla git sync ${project}`,
-    );
+    this.log.add(`Flotilla keeps trying to fetch it. To try now: flotilla git sync ${project}`);
     return { ...end, ending: 'unreachable' };
   }
 

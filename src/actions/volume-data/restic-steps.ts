@@ -109,7 +109,7 @@ async function chosen(
     `snapshot ${snapshot.id.slice(0, 8)} has ${content}`,
     application === undefined || command !== undefined
       ? `to choose another one with --snapshot: ${list}`
-      : '--load overwrites the present data, but this command keeps a copy of that data: ' +
+      : 'restore the application instead; unlike --load, that keeps a copy of the present data: ' +
           `flotilla backup restore -p ${application}`,
   );
 }

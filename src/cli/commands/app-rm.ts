@@ -31,7 +31,7 @@ async function run({ args: [project = ''], options }: Parsed, context: CliContex
         'Kept for a week:',
         all.filter((one) => one.isKept),
       ) +
-      "Its backups stay in their storage, and so do files that it mounts from the server's own directories.\n",
+      "Its backups are not removed, and neither are the server's own files that it mounts.\n",
   );
   if (options['dryRun'] === true) return;
   if (options['force'] !== true && !(await confirm(context, `Remove ${project}? [y/N] `)))

@@ -70,7 +70,6 @@ function notReached(
   return new AppError({
     code: 'CLI_REMOTE',
     message: `can't reach the daemon on ${host}: ${lines.join('; ') || 'its shell has printed something else'}`,
-    hint:
-      hints[code] ?? `this has to work, and to print nothing but the version: ${ssh} flotilla version`,
+    hint: hints[code] ?? `check that this prints the version, and nothing else: ${ssh} flotilla version`,
   });
 }

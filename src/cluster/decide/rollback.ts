@@ -153,10 +153,8 @@ export function chosenRevision(view: View, projectName: string, number: number |
   if (last === undefined)
     throw new AppError({
       code: 'CLUSTER_PROJECT_NOT_FOUND',
-      message:
-        `${projectName} has no revisions: it is not deployed, or was not deployed by this ` +
-        'version of Flotilla yet',
-      hint: 'flotilla compose up -d',
+      message: `${projectName} has no revisions to return to`,
+      hint: 'its next deployment makes the first one',
     });
   const found =
     number === null ? revisionBefore(revisions, last) : revisions.find((one) => one.number === number);

@@ -126,7 +126,7 @@ async function* findFiles(
   if (file === null) return yield* generating;
   yield {
     kind: 'note',
-    text: `${dir === '.' ? 'The commit has no compose file at its top, so ' : ''}${file} is used`,
+    text: `${dir === '.' ? 'The project has no compose file at its top, so ' : ''}${file} is used`,
   };
   return yield* withOwnFile({ ...source, file: [file] }, given);
 }
@@ -199,7 +199,7 @@ export function chooseFile(
   if (isFree && first === undefined) return null;
   const isUsual = chooseFiles('/', new Set([basename(first ?? '')])) !== undefined;
   if (isFree && isUsual && second === undefined) return first ?? null;
-  const message = 'the commit has no compose file at its top';
+  const message = 'the project has no compose file at its top';
   throw new AppError({
     code: 'CLI_NO_COMPOSE_FILE',
     ...(first === undefined

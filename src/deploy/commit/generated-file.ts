@@ -79,9 +79,9 @@ export async function* withGeneratedFile(
     ],
   });
   const lines = [
-    `${asksToGenerate(source) || given.dir !== undefined ? '' : 'The commit has no compose file. '}Found ${title}`,
+    `${asksToGenerate(source) || given.dir !== undefined ? '' : 'The project has no compose file. '}Found ${title}`,
     ...notes,
-    'This file is used. To keep and change it, run flotilla init in the repository:',
+    'Flotilla has generated this compose file. To keep and change it, run flotilla init:',
     indented(compose, '    '),
   ];
   if (

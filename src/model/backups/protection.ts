@@ -39,11 +39,11 @@ export function riskText({ node, cause, remedy }: Protection['risks'][number]): 
 /** By how much the clocks of two leaders may differ. */
 export const skewMsMax = 60_000;
 
-/** `the writes of 3 minutes (its schedule runs every 5 minutes)`; null without a scheduled backup. */
+/** `3 minutes of writes (its schedule runs every 5 minutes)`; null without a scheduled backup. */
 export function lossText({ savedMs, frequency }: Protection, nowMs: number): string | null {
   if (savedMs === undefined) return null;
   if (savedMs > nowMs + skewMsMax)
     return 'unknown, because a clock was ahead when the last backup was made';
-  const writes = `the writes of ${humanDuration(Math.max(0, nowMs - savedMs) / 1000).toLowerCase()}`;
+  const writes = `${humanDuration(Math.max(0, nowMs - savedMs) / 1000).toLowerCase()} of writes`;
   return frequency === undefined ? writes : `${writes} (its schedule runs ${frequencyText(frequency)})`;
 }

@@ -146,8 +146,8 @@ export function chooseSnapshot<T extends Tagged>(
   const hasAsMuch = former !== undefined && sizeOf(snapshot) >= sizeOf(former);
   if (former !== undefined && !hasAsMuch)
     warnings.push(
-      'an earlier restore, promotion or removal replaced the data. Usually, nothing needs doing. ' +
-        `If the data has been empty or wrong since then, you may want the older snapshot ${offer(former)}`,
+      'this snapshot may have less data than one from before a restore, promotion or removal. ' +
+        `If data has been missing since then, choose the older snapshot ${offer(former)}`,
     );
   return { snapshot, warnings };
 }

@@ -51,7 +51,7 @@ test('a frequent schedule begins by itself, and status says what a loss would co
   await ok('backup schedule shop -p shop --every 30m --init --cron', '0 0 29 2 *');
   await expect
     .poll(() => ok('status shop'), patiently)
-    .toMatch(/would lose: the writes of .*runs every 30 minutes/);
+    .toMatch(/would lose: .* of writes .*runs every 30 minutes/);
   await ok('backup run shop');
 });
 
@@ -87,6 +87,6 @@ test('--at rescues deleted rows from a backup that shares its image, and the cop
   await ok('backup restore -p rescue --from shop --isolated --at', time);
   expect(await sql('select id from orders', 'rescue')).toBe('1\n2\n');
   expect(await ok('app rm -p rescue --force')).toContain('Kept for a week');
-  await expect(ok('backup restore -p shop --at 2h')).rejects.toThrow('its oldest one is of');
+  await expect(ok('backup restore -p shop --at 2h')).rejects.toThrow('its oldest one is from');
   await ok('backup rm shop');
 });

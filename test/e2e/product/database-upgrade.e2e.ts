@@ -176,7 +176,7 @@ test("the guide's commands for MariaDB keep the rows, and change the password", 
   const env = { ...world.env, DB_PASSWORD: 'second-one' };
   expect(execFileSync('sh', ['-ec', script], { env, encoding: 'utf8' })).toContain('posts');
   await ok('env set blog DB_PASSWORD=second-one DB_ROOT_PASSWORD=wrong-one');
-  expect((await run('env apply blog')).stderr).toContain('locks its backups out');
+  expect((await run('env apply blog')).stderr).toContain('locks out its backups');
   await ok('env set blog --from-revision 1 DB_ROOT_PASSWORD');
   await ok('env apply blog');
   expect(await mariadb('select i from posts')).toBe('7');

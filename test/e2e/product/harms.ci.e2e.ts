@@ -160,7 +160,7 @@ test('a rollback leaves a database on its new volume, until the user asks for th
   await fill(3, 'blog');
   expect(await blog.run('rollback -p blog')).toEqual({
     code: 1,
-    output: expect.stringContaining('nothing is left'),
+    output: expect.stringContaining('would change nothing'),
   });
   blog.write(blogOn('new', 2));
   await blog.ok('deploy');
@@ -187,7 +187,7 @@ test('a rollback leaves a database on its new volume, until the user asks for th
     blog.write({ 'compose.yaml': text });
     expect(await blog.run('deploy')).toEqual({
       code: 1,
-      output: expect.stringContaining('locks web out'),
+      output: expect.stringContaining('locks out web'),
     });
   }
   blog.write({ 'compose.yaml': edited('PGDATA: /var/lib/postgresql/data/below') });

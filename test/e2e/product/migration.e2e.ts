@@ -34,7 +34,7 @@ test(
     await world.ok(['compose', 'up', '-d', '--wait'], { cwd, env: { V: '1', PERIOD: '60s' } });
     const next = { cwd, env: { V: '2', PERIOD: '2s' } };
     expect((await world.run(['compose', 'up', '--plan'], next)).stdout).toContain(
-      'if it fails: it is left as it is once it has started',
+      'if it fails: it is only rolled back if it never starts',
     );
     const failed = await world.run(['compose', 'up', '-d'], next);
     expect(failed.code).toBe(1);

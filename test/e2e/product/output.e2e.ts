@@ -69,7 +69,9 @@ test('a missing tag gets the hint --var, and `status` says that nothing is deplo
 
 test('a dry run plans with --var, and without that of the last run', async () => {
   await api.ok('deploy --var TAG=latest');
-  expect(await api.ok('deploy --dry-run --var TAG=latest')).toContain('These files change nothing');
+  expect(await api.ok('deploy --dry-run --var TAG=latest')).toContain(
+    'The compose settings stay the same',
+  );
   expect(await api.ok('deploy --dry-run --var TAG=v2')).toMatch(/service web: recreate[^]*busybox:v2/);
   await api.ok('env set TAG=v1');
   await api.ok('deploy --var TAG=latest');

@@ -57,7 +57,7 @@ export function backupAt(all: readonly ProjectBackup[], atMs: number, project: s
     code: 'ENGINE_VOLUME_BACKUP',
     message:
       `${project} has no backup from before ${timeText(atMs)}` +
-      (oldest === undefined ? '' : `: its oldest one is of ${timeText(oldest.timeMs)}`),
+      (oldest === undefined ? '' : `: its oldest one is from ${timeText(oldest.timeMs)}`),
     hint:
       foreign === undefined
         ? `flotilla backup snapshots -p ${project}`

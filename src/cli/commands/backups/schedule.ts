@@ -117,7 +117,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
   if (plan.everyMs !== undefined)
     await context.err.write(
       `It makes a backup ${frequencyText(frequencyFor(plan.everyMs, []))}. ` +
-        `Its daily checks run at ${scheduleText(plan)}.\n`,
+        `Its daily checks follow the cron schedule ${scheduleText(plan)}.\n`,
     );
   else if (cron === undefined)
     await context.err.write(

@@ -49,7 +49,8 @@ export async function printDryRun(
   let step = await loading.next();
   for (; step.done !== true; step = await loading.next())
     lines.push(...linesOf(step.value).map((line) => withoutDir(line, directory)));
-  lines.push(...(await planLines(context, target, { ...order, ...step.value })));
+  const planned = await planLines(context, target, { ...order, ...step.value });
+  lines.push(...planned.filter((line) => !lines.includes(line)));
   const print = runLinePrinter(context);
   for (const line of lines.flatMap((one) => one.split('\n'))) await print(line);
   await print('This was a dry run, so nothing was stored.');
@@ -74,7 +75,8 @@ async function planLines(
   let plan = '';
   try {
     for await (const event of client.events(deploySource, { project, body }))
-      if (event.kind === 'plan') plan = planText(event.plan, '--dry-run', 'These files change nothing.');
+      if (event.kind === 'plan')
+        plan = planText(event.plan, '--dry-run', 'The compose settings stay the same.');
       else
         for (const line of event.kind === 'change'
           ? changeLines(event.event)

@@ -161,8 +161,8 @@ async function change(
   const names = applications.map((one) => one.name);
   if (!names.includes(place.project)) {
     const nearest = nearestWord(place.project, names);
-    const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
-    await context.err.write(`warning: no application named ${place.project} is deployed yet${guess}\n`);
+    const fact = `${place.project} is not deployed yet`;
+    await context.err.write(nearest ? `warning: ${fact}; did you mean ${nearest}?\n` : `${fact}.\n`);
   }
   await context.err.write(forShell(context, `${next[place.set]}\n`));
 }

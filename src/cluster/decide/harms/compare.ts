@@ -96,7 +96,7 @@ export function checkRemainder(
   return diagnostics.map((one) => ({
     ...one,
     severity: 'error',
-    message: `nothing is left to roll back: ${one.message}`,
+    message: `this rollback would change nothing: ${one.message}`,
     hint: wholeRollbackHint(deployment),
   }));
 }

@@ -25,8 +25,8 @@ export function lockouts(change: ComparedChange, spared: readonly string[]): Har
     return {
       ...harm,
       message:
-        `the database ${service.name} rejects ${login}, which locks ` +
-        `${clients.join(' and ')} out: it only reads its variables when it is created`,
+        `the database ${service.name} rejects ${login}, which locks out ` +
+        `${clients.join(', ')}: a database only reads its variables when it is created`,
       hint: `first make that change in the database, or ${wayBack(change, one)}`,
     };
   });

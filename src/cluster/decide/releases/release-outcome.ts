@@ -71,7 +71,7 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
     const fix = advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`;
     if (trial?.migration === undefined) return fix;
     const forward = advice`go forward again: ${rollBack(projectName, trial.revision)}`;
-    return advice`${fix}; the work of ${trial.migration} stays, so if the former code fails on it, ${forward}`;
+    return advice`${fix}; what ${trial.migration} has changed is not undone, so if the former code fails, ${forward}`;
   }
   const undo = undoAction(view, projectName, returnedTo);
   return advice`deploy a correction; or, if the previous version can read the data: ${undo}`;

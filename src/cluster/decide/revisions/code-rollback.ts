@@ -47,9 +47,7 @@ export function rollbackTarget(view: View, projectName: string, number: number |
   if (target === undefined)
     throw new AppError({
       code: 'CLUSTER_REVISION_NOT_FOUND',
-      message:
-        `${projectName} has no earlier revision that has worked and has other code, ` +
-        'and that no rollback has undone',
+      message: `${projectName} has no earlier code to return to, apart from versions that failed or were undone`,
       hint:
         `\`flotilla app history -p ${projectName}\` lists the revisions` +
         // The former settings may not fit the data of a restore or of an upgraded database.

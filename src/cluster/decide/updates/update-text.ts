@@ -35,7 +35,7 @@ export function failureOutlook(
   if (failureAction === 'rollback')
     return `it is rolled back${beyond}, as the file says${data === null ? '' : `, even if it has changed ${data}`}`;
   if (data !== null)
-    return `it is left as it is once it has started, unless it exits without a change to ${data}`;
+    return `it is only rolled back if it never starts, or exits without a change to ${data}`;
   const [writer] = former === null ? [] : newWriters(project, service, former);
   if (writer !== undefined)
     return `it is not rolled back once ${writer.name} has started, which may change data that they share`;
