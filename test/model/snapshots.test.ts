@@ -75,7 +75,7 @@ test.for<[string, string[], string, string, string[]]>([
   ["another's, with a warning", ['b B 1'], 'A', 'b', ['made by another installation']],
   ['the last of two others, and names both', ['b B 1', 'c C 1'], 'A', 'c', ['(C)', '--snapshot b']],
   ['the last one, and names that of the former volume', ['a A 1', 'b A 2'], 'A', 'b', ['--snapshot a']],
-  ['the last one after a replacement, calmly', ['a A 1', 'b A 2'], 'A', 'b', ['may have less data']],
+  ['the last one after a replacement, calmly', ['a A 1', 'b A 2'], 'A', 'b', ['usually fine']],
 ])('a restore takes %s', ([, rows, installation, id, warnings]) => {
   expect(chooseSnapshot(snapshots(...rows), { installation, nowMs })).toMatchObject({
     snapshot: { id },

@@ -46,8 +46,8 @@ async function run({ args: [project = ''], options }: Parsed, context: CliContex
     await context.err.write(
       forShell(
         context,
-        'To get it back within a week, run `flotilla deploy`, which says how to put its data back. ' +
-          'Added domains and databases have to be added again.\n',
+        'To get it back within a week, run `flotilla deploy`, and add its domains, databases and volumes again. ' +
+          'Each new volume then names the command that puts its data back.\n',
       ),
     );
 }

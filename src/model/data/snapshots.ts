@@ -146,7 +146,7 @@ export function chooseSnapshot<T extends Tagged>(
   const hasAsMuch = former !== undefined && sizeOf(snapshot) >= sizeOf(former);
   if (former !== undefined && !hasAsMuch)
     warnings.push(
-      'this snapshot may have less data than one from before a restore, promotion or removal. ' +
+      'a restore, promotion or removal has replaced this data before, which is usually fine. ' +
         `If data has been missing since then, choose the older snapshot ${offer(former)}`,
     );
   return { snapshot, warnings };
