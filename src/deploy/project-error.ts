@@ -20,7 +20,7 @@ export class ProjectError extends AppError {
 function withOverrideHint(reason: Diagnostic): Diagnostic {
   if (reason.file !== overridePath) return reason;
   const own = "this is the application's override file: see flotilla override --help";
-  return { ...reason, hint: reason.hint === undefined ? own : `${reason.hint} (${own})` };
+  return { ...reason, hint: reason.hint === undefined ? own : `${own}; ${reason.hint}` };
 }
 
 /** What a project was loaded from, for errors that are found later. */
