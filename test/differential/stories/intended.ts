@@ -11,7 +11,7 @@ import {
   verbOf,
   wasScaled,
 } from './turn.ts';
-import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
+import { checkoutOf, hasBrokenVersion, isBroken, needsOf } from './workspace.ts';
 
 export type Intended = {
   /** Words of the manual that state the difference. A unit test looks for them. */
@@ -210,10 +210,10 @@ export const intended: readonly Intended[] = [
   {
     quote: 'it also replaces those that share its network',
     explains: ({ aspect, service }, turn) => {
-      const owner = definitionOf(turn, service).network_mode?.replace('service:', '');
-      return (
-        aspect === 'identity' && owner && !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`))
-      );
+      const { network_mode, volumes_from } = definitionOf(turn, service);
+      const isRenewed = (owner: string): boolean =>
+        !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
+      return aspect === 'identity' && needsOf({ network_mode, volumes_from }).some(isRenewed);
     },
   },
   {
