@@ -8,7 +8,7 @@ import { shareImages } from '../../src/api/image-transfers.ts';
 import { inspectImage, pullImages } from '../../src/api/images.ts';
 import { listNodes } from '../../src/api/nodes.ts';
 import { compareProjectFiles, inspectFilePlacing } from '../../src/api/project-files.ts';
-import { readOverride, readVariables } from '../../src/api/revisions.ts';
+import { readOverride, readRevision, readVariables } from '../../src/api/revisions.ts';
 import { runService } from '../../src/api/runs.ts';
 import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
 import { listVolumes } from '../../src/api/volumes.ts';
@@ -29,6 +29,7 @@ const operations = {
   planProject,
   pullImages,
   readOverride,
+  readRevision,
   readVariables,
   runService,
   sendBuildContext,
@@ -46,6 +47,7 @@ function daemon(responses = {}) {
   const all = {
     swarmStatus: () => ({ role: null }),
     readOverride: () => ({}),
+    readRevision: () => ({ revision: null }),
     readVariables: () => ({}),
     inspectAccess: () => ({ permission: 'admin' }),
     inspectFilePlacing: () => ({ isSupported: true }),
