@@ -12,7 +12,7 @@ import { createNetworkLowering, lowerNetwork } from '../../src/cluster/lower/net
 import type { Overlay } from '../../src/model/node-network.ts';
 import { checkState, createStateChecker } from '../../src/net/checked-state.ts';
 import { differenceOf, type KnownNames, type NameObject } from '../../src/net/dns/control.ts';
-import { buildNameTable, createNameTables } from '../../src/net/dns/name-table.ts';
+import { createNameTables } from '../../src/net/dns/name-table.ts';
 import { comparable, Followers } from './followers.ts';
 import { watchMembers } from './member-laws.ts';
 import { countingMakers, dependsOn, deployment, service, type SimNode, World } from './world.ts';
@@ -160,7 +160,7 @@ function networkFollower(id: string): {
       const checked = check(state);
       expect(checked).toEqual(checkState(state));
       const remotes = state.overlay?.endpoints ?? [];
-      expect(tableOf(checked, remotes)).toEqual(buildNameTable(checked, remotes));
+      expect(tableOf(checked, remotes)).toEqual(createNameTables()(checked, remotes));
       const { put, drop } = differenceOf(known, { state, ports: [] });
       known = { state, ports: [] };
       for (const key of drop) names.delete(key);
