@@ -46,7 +46,7 @@ export type CliContext = {
   managers?: { readonly mayFallBack: boolean; learned?: Promise<void> };
   readonly nowMs: () => number;
   /** How to print errors and warnings. Set from `--progress` and `--ansi` before the command runs. */
-  readonly messages: { isJson: boolean; isColoured: boolean };
+  readonly messages: { isJson: boolean; isColoured: boolean; projectDir?: string | undefined };
 };
 
 export type Output = {

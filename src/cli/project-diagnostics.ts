@@ -13,7 +13,12 @@ import { isNewWarning } from './warn-once.ts';
 export type DiagnosticsContext = ReadContext & {
   readonly err: { readonly write: (text: string) => void; readonly isTty: boolean };
   readonly isCalledDocker?: boolean;
-  readonly messages?: { readonly isJson: boolean; readonly isColoured: boolean };
+  /** `projectDir`: files are named from there, instead of from the current directory. */
+  readonly messages?: {
+    readonly isJson: boolean;
+    readonly isColoured: boolean;
+    readonly projectDir?: string | undefined;
+  };
 };
 
 /** Prints warnings. */
@@ -53,7 +58,7 @@ export async function printed(
   const { printDiagnostics } = await import('../spec/diagnostics/code-frame.ts');
   const { forShell } = await import('./application/hints.ts');
   const nameOf = (file: string): string =>
-    file === '-' ? 'standard input' : shortest(context.cwd, file);
+    file === '-' ? 'standard input' : shortest(context.messages?.projectDir ?? context.cwd, file);
   const shown = diagnostics.map((one) => ({
     ...one,
     ...(one.file === undefined ? {} : { file: nameOf(one.file) }),

@@ -11,12 +11,12 @@ import { deployLoaded } from '../deploy.ts';
 import type { Reporting } from '../events.ts';
 import { pushWithLogin } from '../images.ts';
 import type { LoadedProject, ProjectSource } from '../load-project.ts';
-import { type Generating, loadGenerating } from '../revisions/generated-variables.ts';
 import { overrideOf } from '../revisions/open-source.ts';
 import { sourceFolder } from '../source-folder.ts';
 import { Candidates } from './candidates.ts';
 import { withComposeFile } from './commit-files.ts';
 import { withIsolatedOverride } from './isolated-override.ts';
+import { loadCheckout } from './load-checkout.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { checkCommit } from './check-commit.ts';
@@ -140,39 +140,6 @@ function isGenerated({ source }: LoadedProject): boolean {
 /** Whether somebody has set a variable. */
 function hasChosen(variables: CommitJob['variables']): boolean {
   return Object.values(variables).some((one) => one.isGenerated !== true);
-}
-
-const uncommittedPage = 'see "Files that must not be committed" in docs/override.md';
-
-/** A run has no shell, and `.env` is not to be committed, so its hints name `env set` with the words in `owner`. */
-async function* loadCheckout(
-  source: ProjectSource,
-  services: readonly string[],
-  { owner, ...generating }: Generating & { readonly owner: string },
-): Reporting<LoadedProject> {
-  try {
-    return yield* loadGenerating(source, { services, contents: { withDependencies: true } }, generating);
-  } catch (error) {
-    if (!isAppError(error) || error.reasons.length === 0) throw error;
-    const set = `flotilla env set ${owner}`;
-    throw withHints(error, (hint, fact, reason) => {
-      if (fact?.kind === 'variable-required')
-        return source.origin === 'upload' && reason?.path?.endsWith('.image') === true
-          ? `flotilla deploy --var ${fact.name}=VALUE`
-          : `${set} ${fact.name}=VALUE`;
-      if (fact?.kind === 'env-file-missing')
-        return (
-          `commit it; or store its variables (${set} --env-file FILE), and give the service ` +
-          `\`env_file: !override [.env]\` in the override file: ${uncommittedPage}`
-        );
-      if (reason?.code === 'CLI_FILE_UNREADABLE' && fact === undefined)
-        return (
-          `${hint}; if it must not be committed, store it as a variable, and name that in the override ` +
-          `file: ${uncommittedPage}`
-        );
-      return fact?.kind === 'dotenv-missing' ? `store its variables: ${set} --env-file FILE` : hint;
-    });
-  }
 }
 
 const containerFailures = [

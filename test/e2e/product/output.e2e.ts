@@ -56,6 +56,15 @@ test('a dry run shows a generated file that would change, and its options', asyn
   );
 });
 
+test('a dry run reads no env file that stays behind, and has the hints of the run', async () => {
+  const memo = laptopOf(world, 'memo', {
+    'compose.yaml': 'services: {web: {image: busybox, environment: {A: "${SECRET:?}"}}}',
+    '.gitignore': '.env',
+    '.env': 'SECRET=local',
+  });
+  expect(await memo.ok('deploy --dry-run')).toMatch(/hint: .*env set .*SECRET=VALUE/);
+});
+
 test('a file that is not sent gets the hint --include', async () => {
   notes.write({ Dockerfile: `${Dockerfile}COPY dist dist`, '.gitignore': 'dist', 'dist/a': '' });
   expect((await notes.run('deploy')).output).toMatch(/not found\n {2}hint: .* --include/);
@@ -81,11 +90,26 @@ test('a dry run plans with --var, and without that of the last run', async () =>
   await api.ok('env set TAG=latest');
 }, 180_000);
 
+test('`env apply` names the compose file without the directory of the server', async () => {
+  await api.ok('deploy');
+  await api.ok('env rm TAG');
+  expect((await api.run('env apply')).output).toMatch(/^compose\.yaml:\d+:\d+: error/m);
+  await api.ok('env set TAG=latest');
+}, 120_000);
+
 test("`domain add` takes the image's port, and repeats no warning of the compose file", async () => {
   api.write({ ...apiFile('    build: .', 'api-web'), Dockerfile: 'FROM busybox\nEXPOSE 80' });
   await api.ok('deploy');
   expect(await api.ok('domain add api.localhost')).not.toMatch(/warning|\/projects\//);
 }, 180_000);
+
+test('a dry run reports no error for a changed build', async () => {
+  api.write(apiFile('    build: {context: ., args: {A: b}}', 'api-web'));
+  const dry = await api.ok('deploy --dry-run');
+  expect(dry).toContain('There is no plan, because the settings of a build have changed');
+  expect(dry).not.toContain('error');
+  api.write(apiFile('    build: .', 'api-web'));
+});
 
 test('a run names a service that stays scaled to 0', async () => {
   await api.ok('app scale web=0');

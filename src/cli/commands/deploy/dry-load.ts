@@ -1,12 +1,12 @@
-import { join, normalize } from 'node:path';
+import { join, normalize, relative } from 'node:path';
 import type { KnownCode } from '../../../api/uploads.ts';
 import { listVariables } from '../../../api/revisions.ts';
 import { withParents } from '../../../base/absolute-path.ts';
+import { isAppError } from '../../../base/app-error.ts';
 import { chooseComposeFile } from '../../../deploy/commit/commit-files.ts';
 import { describeProject } from '../../../deploy/commit/describe-project.ts';
 import type { Reporting } from '../../../deploy/events.ts';
-import { ProjectError } from '../../../deploy/project-error.ts';
-import { loadGenerating } from '../../../deploy/revisions/generated-variables.ts';
+import { loadCheckout } from '../../../deploy/commit/load-checkout.ts';
 import { overrideOf } from '../../../deploy/revisions/open-source.ts';
 import { sourceFolder } from '../../../deploy/source-folder.ts';
 import type { Upload } from '../../../deploy/upload/read-checkout.ts';
@@ -55,6 +55,7 @@ export async function* loadAsRun(
     testVariables: await client.call(listVariables, { project, set: 'tests' }),
     formerVariables: running?.given,
   };
+  const top = sentFolder(upload);
   const { source, generatedText } = yield* chooseComposeFile(
     {
       ...job,
@@ -66,19 +67,24 @@ export async function* loadAsRun(
       profile: code.profiles,
       leftOut: running?.leftOut ?? [],
     },
-    { ...job, top: sentFolder(upload), client, options: code.options },
+    { ...job, top, client, options: code.options },
   );
   const files =
     generatedText === undefined
       ? await composeFilesOf(target, { ...code, files: [...(source.file ?? [])] })
       : [{ path: join(dir, generatedName), text: generatedText }];
+  // Git ignores most env files, so they stay on this machine.
+  const isUnsent = (path: string): boolean =>
+    path.endsWith('.env') && top.text(relative(dir, path)) === null;
+  const fileAt: typeof source.fileAt = (path) =>
+    isUnsent(path) ? { kind: 'missing' } : source.fileAt?.(path);
   try {
-    const loaded = yield* loadGenerating(source, { services: [] }, { client: null });
+    const loaded = yield* loadCheckout({ ...source, fileAt }, [], { owner: project, client: null });
     yield* describeProject(job, loaded, client);
     const services = Object.entries(loaded.deployment.project.services);
     return { files, built: services.flatMap(([name, { build }]) => (build === undefined ? [] : name)) };
   } catch (error) {
-    if (!(error instanceof ProjectError)) throw error;
+    if (!isAppError(error) || error.reasons.length === 0) throw error;
     yield { kind: 'diagnostics', diagnostics: error.reasons, sources: {} };
     return { files, built: [] };
   }

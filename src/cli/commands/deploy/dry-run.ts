@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { generatedName } from '../../../model/generated-keys.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { readRevision } from '../../../api/revisions.ts';
 import { deploySource, readSource, type SourceRequest } from '../../../api/sources.ts';
@@ -80,10 +81,12 @@ async function planLines(
       else
         for (const line of event.kind === 'change'
           ? changeLines(event.event)
-          : event.diagnostics.map(diagnosticText))
+          : event.diagnostics.filter((one) => !isOfBuild(one)).map(diagnosticText))
           findings.add(withoutDir(line, running.workingDir ?? directory));
   } catch (error) {
     if (!isAppError(error) || error.code === 'CLI_REMOTE') throw error;
+    if (error.reasons.length > 0 && error.reasons.every(isOfBuild))
+      return [...findings, 'There is no plan, because the settings of a build have changed.'];
     // The cause may be a new file, which only the real deployment has.
     plan = `It can't be made: ${error.reasons.length > 0 ? 'see the errors above' : error.message}`;
   }
@@ -98,6 +101,11 @@ async function planLines(
   ];
 }
 
+/** The server plans without the sources, so it can't build what the run would. */
+function isOfBuild({ code }: { readonly code: string }): boolean {
+  return code === 'CLI_BUILD_CHANGED';
+}
+
 /** The variables and profiles of the run. They are left out if the revision has the same, as an older server needs. */
 function choicesOf({
   inputs,
@@ -110,13 +118,16 @@ function choicesOf({
   return isDeepStrictEqual(run, { variables: former, profiles: running?.profiles ?? [] }) ? {} : { run };
 }
 
-function unknownsOf({ built, inputs, variables, code }: DryOrder & DryLoaded): string[] {
+function unknownsOf({ files, built, inputs, variables, code }: DryOrder & DryLoaded): string[] {
   const { databases = [], volumes = [] } = code.options ?? {};
   return [
     ...(built.length > 0 ? [`whether the build gives ${built.join(', ')} a new image`] : []),
     ...(inputs?.pull === true ? ['which newer images --pull finds'] : []),
     ...(Object.keys(variables).length > 0 ? ['what the new variables change through `env_file`'] : []),
     ...(databases.length + volumes.length > 0 ? ['what --with and --volume add'] : []),
+    ...(files.some((one) => one.path.endsWith(generatedName))
+      ? ['which files lie outside volumes']
+      : []),
     'what has changed in other files',
   ];
 }

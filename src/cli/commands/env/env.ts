@@ -177,6 +177,7 @@ async function runApply({ args: [project = ''] }: Parsed, context: CliContext): 
       hint: 'its first deployment uses the stored variables',
     });
   await awaitRuns(context, project);
+  context.messages.projectDir = revision.source?.workingDir;
   const { up } = await import('../../compose/up.ts');
   await up(context, { projectName: project, isOfRevision: true }, [], { atomic: true });
 }
