@@ -188,6 +188,13 @@ test.for<[string, Partial<Service>, string]>([
   expect([isRefused, diagnostics[0]?.message]).toEqual([true, expect.stringContaining(message)]);
 });
 
+test('a database with a canary and start-first is deployed, and told that it stops first', () => {
+  const volumes = [{ type: 'bind', source: '/srv/db', target: '/var/lib/postgresql/data' }];
+  const deploy = { resources: {}, placement: {}, update_config: { order: 'start-first' } };
+  const { isRefused, diagnostics } = newWorld().up(site('postgres:17', { scale: 1, volumes, deploy }));
+  expect([isRefused, diagnostics[0]?.message]).toEqual([false, expect.stringContaining('stops first')]);
+});
+
 describe('a routed service without a health check', () => {
   /** Its new container runs, and reports this. */
   function starting(isOverdue: boolean, more: Partial<Service> = {}): World {
