@@ -214,7 +214,8 @@ function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boo
 /** The data that both engines had, that a container of Docker still has, and that Flotilla has deleted. */
 function lostData(turn: Turn, stage: Stage): Finding[] {
   const { docker, ours } = turn;
-  if (isComposeOnStack(turn)) return [];
+  // After Ctrl-C, only Flotilla goes on to renew the volumes.
+  if (isComposeOnStack(turn) || /^interrupt .* -V/.test(turn.step)) return [];
   const marksOf = (scene: Scene, service: string): string[] =>
     containersOf(scene, service).flatMap(({ data }) =>
       Object.values(data).filter((one) => /^(?:data|anonymous) /.test(one)),
