@@ -12,5 +12,5 @@ test('a refusal for several permits names each place once', () => {
   } catch (error) {
     message = error.message;
   }
-  expect(message.match(/services\.\w/g)).toEqual(['services.a', 'services.b']);
+  expect(message.match(/services?[. ]\w\b/g)).toEqual(['service a', 'service b']);
 });

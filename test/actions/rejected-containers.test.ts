@@ -27,6 +27,7 @@ const task = {
   },
 };
 const queries = {
+  all: () => [],
   tasks: () => [task],
   taskOfContainer: () => task,
   get: () => ({ refs: { networks: {} }, spec: serviceOf({ image: 'web', command: ['serve'] }) }),

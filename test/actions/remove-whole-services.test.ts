@@ -24,6 +24,7 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     id: containerId,
     containerId,
     serviceId: 's',
+    projectName: 'web',
     desired: 'running',
     status: { state: 'removed' },
   }));

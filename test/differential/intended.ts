@@ -56,7 +56,7 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'If `flotilla compose up` creates a container again, it also replaces those that share its network, even with ' +
+      'If `flotilla compose up` creates a container again, it also replaces those that share its network or its volumes, even with ' +
       '`--no-deps`. Docker Compose leaves them without a network.',
     parts: ({ way, step, code, docker }) =>
       way === 'command' &&
@@ -124,7 +124,7 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'Flotilla refuses at once what Docker only notices at the next start: a missing network, `network connect` ' +
+      'Flotilla refuses at once what Docker only notices at the next start: a missing network, a taken port in `compose create`, `network connect` ' +
       'for a container without a network of its own, or the namespace of a missing or stopped container. ' +
       'So `restart` and `compose up` fail before they stop or replace anything.',
     explains: ({ step, key, docker = '', flotilla = '' }) =>
