@@ -132,14 +132,16 @@ function nothingSelected(disabled: readonly string[]): AppError {
   return new AppError({ code: 'CLI_NO_SERVICE_SELECTED', message: 'no service selected', hint });
 }
 
-/** An override file that changes the target of a port adds an entry, instead of replacing the first one. */
+/** Gives each published port its last target, and warns of the others. An override file easily adds a second target. */
 async function* withOneTargetPerPort(project: Project): Reporting<Project> {
   const services = { ...project.services };
   for (const [name, service] of Object.entries(project.services)) {
     const ports = withLastTargets(service.ports ?? []);
     for (const { published, target } of service.ports?.filter((one) => !ports.includes(one)) ?? []) {
       services[name] = { ...service, ports };
-      const message = `service ${name} publishes port ${published} again with another target; ignoring ${published}:${target}`;
+      const message =
+        `service ${name} publishes port ${published} again with another target; ` +
+        `ignoring ${published}:${target}`;
       yield { kind: 'warning', message };
     }
   }

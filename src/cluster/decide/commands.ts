@@ -269,7 +269,8 @@ export function heldBack(
       const users = userNames(servicesUsing(view, 'volumes', id));
       const message =
         users === ''
-          ? `volume ${name} stays, because it is used through volumes_from, or can't be set aside; to remove it: flotilla volume rm ${name}`
+          ? `volume ${name} stays, because it is used through volumes_from, or can't be set aside; ` +
+            `to remove it: flotilla volume rm ${name}`
           : `volume ${name} is still in use by ${users}: it is kept`;
       return { code: 'CLUSTER_VOLUME_IN_USE', message };
     });

@@ -138,7 +138,8 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
       (one) => one.projectName !== project.name || !selected.includes(one.name),
     );
     if (existing !== undefined && isPartial && unnamed.length > 0) {
-      const hint = `to apply the change, deploy the whole application${asked.noRecreate ? ' without --no-recreate' : ''}`;
+      const without = asked.noRecreate ? ' without --no-recreate' : '';
+      const hint = `to apply the change, deploy the whole application${without}`;
       diagnostics.push(networkWarning(key, `network ${name} has changed, but stays as it is`, hint));
       ids.set(key, existing.id);
       continue;

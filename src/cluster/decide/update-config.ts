@@ -3,7 +3,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
 import type { TaskImage } from '../../model/task-object.ts';
 import { databaseOf, hasDatabaseAt, type ServiceFacts } from '../../model/data/database-server.ts';
-import type { Mount, Service } from '../../model/project.ts';
+import type { Service } from '../../model/project.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { ProjectGraph } from './facts.ts';
 import { namespaceServices } from './namespaces.ts';
@@ -42,12 +42,17 @@ export function updateOrderOf(
 
 /** Whether a second container in the same slot would run a known database server on the files of the first. */
 export function wouldShareDatabase(service: ServiceFacts): boolean {
-  const isShared = ({ source = '' }: Mount): boolean =>
-    source !== '' && !/\{\{\s*\.Task\.(?!Slot)/.test(source);
-  const mounts = (service.spec.volumes ?? []).filter((one) => isWrittenOutside(one) && isShared(one));
+  const mounts = (service.spec.volumes ?? []).filter(
+    (one) => isWrittenOutside(one) && Boolean(one.source) && isSharedInSlot(one.source ?? ''),
+  );
   return (
     databaseOf(service) !== undefined && mounts.some((one) => hasDatabaseAt(service, one.target ?? ''))
   );
+}
+
+/** Whether the name of a volume or path is the same for the old and the new container of a slot. */
+export function isSharedInSlot(name: string): boolean {
+  return !/\{\{\s*\.Task\.(?!Slot)/.test(name);
 }
 
 /** Why two containers can't run side by side; null if they can. */

@@ -89,7 +89,8 @@ export async function* withGeneratedFile(
     !writtenServices(source.override ?? '').some((one) => 'x-ingress' in one)
   )
     lines.push(
-      `An admin can give it a domain: flotilla domain add DOMAIN -p ${given.owner}${port === null ? ' --port PORT' : ''}`,
+      `An admin can give it a domain: flotilla domain add DOMAIN -p ${given.owner}` +
+        (port === null ? ' --port PORT' : ''),
     );
   if (withoutInputs(compose) !== withoutInputs(former))
     for (const text of lines) yield { kind: 'note', text };

@@ -6,7 +6,10 @@ import { withHints } from './log-lines.ts';
 
 const uncommittedPage = 'see "Files that must not be committed" in docs/override.md';
 
-/** Loads the project of a run. A run has no shell, and `.env` is not to be committed, so its hints name `env set` with the words in `owner`. */
+/**
+ * Loads the project of a run. A run has no shell, and `.env` is not to be committed, so the hints for missing variables
+ * name `flotilla env set`. `owner`: the words that follow that command.
+ */
 export async function* loadCheckout(
   source: ProjectSource,
   services: readonly string[],

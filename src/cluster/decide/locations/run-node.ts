@@ -38,14 +38,14 @@ export function nodeOfRun(
   return nodeIds.includes(ownId) ? ownId : (nodeIds[0] ?? ownId);
 }
 
-/** Where a one-off container may use a volume. A service that is not global has the data that counts. */
+/** Lists the nodes on which a one-off container may use a volume. Copies only count if all its users are global. */
 export function nodesForRun(view: View, volume: VolumeObject): string[] {
   const users = servicesUsing(view, 'volumes', volume.id).filter((one) => one.run === undefined);
   const all = nodesWithVolume(view, volume);
   return users.length > 0 && users.every(isGlobal) ? all : all.slice(0, 1);
 }
 
-/** The nodes that have data in a volume, beginning with its own. Each container of a global service has its own. */
+/** Lists the node of a volume, and then the nodes on which a service has a copy of that volume. */
 export function nodesWithVolume(view: View, { id, nodeId, projectName }: VolumeObject): string[] {
   const copies = locationsOf(view, projectName ?? '').filter(
     (one) => one.kind === 'volume' && one.source === id,

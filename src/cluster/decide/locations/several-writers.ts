@@ -9,7 +9,7 @@ import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { isOneOff } from '../run-once.ts';
 import { problem } from '../stack-objects.ts';
-import { wouldShareDatabase } from '../update-config.ts';
+import { isSharedInSlot, wouldShareDatabase } from '../update-config.ts';
 import { isCopy } from './copies.ts';
 import { isDeclaredShared, writtenPaths } from './mounts.ts';
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
@@ -91,10 +91,7 @@ function overlapWarnings(
     isDeclaredShared(one) && isWrittenOutside(one) ? (pathOf(one) ?? []) : [],
   );
   const borrowed = writesBorrowedVolumes(spec) ? ['the volumes of another container'] : [];
-  // Both containers have the same slot.
-  const written = [...writes, ...shared, ...borrowed].filter(
-    (one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one),
-  );
+  const written = [...writes, ...shared, ...borrowed].filter(isSharedInSlot);
   if (key === undefined || run !== undefined || written.length === 0) return [];
   const overlap = `the old and the new container both write to ${written.join(' and ')}`;
   const text = wouldShareDatabase(next)
