@@ -26,6 +26,20 @@ test('without names, commands leave the services of inactive profiles alone, exc
   expect(running()).toEqual([]);
 });
 
+test('start does not wait for a stopped dependency that the file no longer has', async () => {
+  const { run, write, release, running, machines, cluster, world } = await scene();
+  release(1);
+  write({ db: { image }, web: { image, depends_on: ['db'] } });
+  await run('compose up -d');
+  write({ web: { image } });
+  await run('compose stop');
+  machines[0].cutPower();
+  cluster.start(machines[0]);
+  await world.pass(20_000);
+  await run('compose start');
+  expect(running()).toHaveLength(1);
+});
+
 test('a container that only gets its limits back is not called started', async () => {
   const { run, write, release } = await scene();
   release(1);

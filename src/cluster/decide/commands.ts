@@ -84,10 +84,11 @@ export function decideStart(
 ): { readonly changes: readonly Change[]; readonly services: readonly string[] } {
   const services = servicesToStart(view, options);
   checkStart(view, services, options);
-  // Nothing waits for the successors that a failed deployment has left.
+  // Nothing waits for the successors that a failed deployment has left, nor for a dependency outside the file.
   const free = services.filter((one) => !isUpdateHeld(one)).map((one) => one.name);
-  const awaited =
-    options.isAlone === true ? options.services : free.length < services.length ? free : null;
+  const all = servicesToStart(view, { ...options, fileServices: null, services: free });
+  const isWhole = free.length === services.length && all.every((one) => free.includes(one.name));
+  const awaited = options.isAlone === true ? options.services : isWhole ? null : free;
   const changes = services.flatMap((service) => startOne(view, service, { ...options, awaited }));
   return { changes, services: changes.length === 0 ? [] : services.map((one) => one.name).sort() };
 }
