@@ -118,7 +118,8 @@ function compose({ random, workspace }: Drawing): string {
 }
 
 function scaleOf({ random, workspace }: Drawing, name: string): number {
-  return pick(random, 'ports' in checkoutOf(workspace).model.services[name] ? [0, 1] : [0, 1, 2, 3]);
+  const service = checkoutOf(workspace).model.services[name];
+  return pick(random, 'ports' in service || 'network_mode' in service ? [0, 1] : [0, 1, 2, 3]);
 }
 
 function composeCommand(drawing: Drawing): Step {

@@ -161,6 +161,8 @@ function keysOf({ kind, workspace }: Drawing, name: string): Key[] {
 const exclusive = [
   ['network_mode', 'networks'],
   ['network_mode', 'ports'],
+  // The program's replicas would listen on one port.
+  ['network_mode', 'deploy.replicas'],
   ['network_mode', 'hostname'],
   ['network_mode', 'extra_hosts'],
   ['deploy.replicas', 'container_name'],

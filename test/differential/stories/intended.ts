@@ -315,6 +315,8 @@ export const intended: readonly Intended[] = [
       (/is missing dependency|a conflicting target|: disabled|already attached|mode change|network with name \w+ already/.test(
         docker.stderr,
       ) ||
+        (/^compose (?:start|stop|restart|kill|rm|(?:un)?pause)$/.test(verbOf(step)) &&
+          docker.stderr.includes('no such service')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
   },

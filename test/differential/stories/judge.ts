@@ -129,7 +129,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       (one) => isDeployment(one) && differencesOf(one).some(({ aspect }) => aspect === 'exit'),
     );
   const isCompared = (one: Finding): boolean =>
-    (isComparable(turn) && !hasOtherVersions && isTelling(one, turn)) ||
+    (isComparable(turn) && !hasOtherVersions && !followsRefusal(turn, former) && isTelling(one, turn)) ||
     (isRefused && one.aspect === 'exit');
   // Once the engines have parted, their volumes may have other marks for good.
   const hasParted = former.some((one) =>
@@ -144,6 +144,24 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsDependency(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
+}
+
+/** Whether only one engine refuses a `service` command, after only one had refused the service's last definition. */
+function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
+  const hasOtherExit = (one: Turn): boolean =>
+    differencesOf(one).some(({ aspect }) => aspect === 'exit');
+  const name = /^service .*?(\w+)(?:=\d)?$/.exec(turn.step)?.[1];
+  if (name === undefined || !hasOtherExit(turn)) return false;
+  const isDeployed = (one: Turn): boolean => one.step.startsWith('stack deploy') && name !== 'solo';
+  const since = former.findLastIndex(
+    (one) => isDeployed(one) && one.docker.code === 0 && one.ours.code === 0,
+  );
+  return former
+    .slice(since + 1)
+    .some(
+      (one) =>
+        hasOtherExit(one) && (isDeployed(one) || new RegExp(`^service .* ${name}\\b`).test(one.step)),
+    );
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */
@@ -182,8 +200,27 @@ function followsReplacement(
 }
 
 /** Whether a difference is one of Docker's known faults. */
-function isFaultOfDocker({ aspect, ours, service }: Difference, turn: Turn): boolean {
+function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
+  const { aspect, ours, service } = difference;
   const { step, docker, workspace } = turn;
+  // `scale` and `watch` don't read `env_file`, so they replace a container with one that lacks these variables.
+  const isWithoutFile =
+    /^compose .*(?:scale|watch) |^write /.test(step) && 'env_file' in definitionOf(turn, service);
+  if (
+    isWithoutFile &&
+    aspect === 'variables' &&
+    ours.replaceAll(/ FROM_FILE=\w+/g, '') === difference.docker
+  )
+    return true;
+  if (isWithoutFile && aspect === 'identity' && difference.docker.includes('new')) return true;
+  // Swarm takes a task that is killed soon after an update for a failure of that update.
+  const rollsBack = definitionOf(turn, service).deploy?.update_config?.failure_action === 'rollback';
+  if (
+    rollsBack &&
+    /^(?:end-process|kill|rm) /.test(step) &&
+    /^(?:variables|files|settings)$/.test(aspect)
+  )
+    return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
   // `restart` starts a container while the one whose network it shares is down.
