@@ -1,9 +1,12 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { cleanPath } from '../../base/clean-path.ts';
 import { isEqual } from '../../base/record.ts';
+import { fileKeysOf, volumeKeysOf } from '../../cluster/decide/stack-refs.ts';
 import { isLimited } from '../../model/access/user.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { recipeOf } from '../../model/backups/recipes/recipes.ts';
-import { databaseNamed } from '../../model/data/databases.ts';
+import { databaseNamed, isDataDir } from '../../model/data/databases.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { configKeysOf, hostsOf, routesOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import type { Extensions, Service } from '../../model/project.ts';
@@ -50,7 +53,7 @@ export async function fitToSettings(
   const deployment =
     present === undefined
       ? next.deployment
-      : withStandbys(withDomains(next.deployment, present, found.hosts), present);
+      : withStandbys(withDomains(withMounts(next, present, found), present, found.hosts), present);
   // Only an admin may store an override file.
   const isChanged = found.override !== override && !isLimited(caller.user);
   return {
@@ -147,6 +150,46 @@ function withPasswords(
   };
 }
 
+/** Adds the present mounts of the override file that hide no data of the backup, with their volumes and files. */
+function withMounts(
+  { deployment: saved, parts }: Manifest,
+  present: Deployment,
+  { mountEnds }: RestoredSettings,
+): Deployment {
+  const added: Service[] = [];
+  const next = withServices(saved, (spec, name) => {
+    const ends = new Map(mountEnds).get(name)?.map(cleanPath) ?? [];
+    const database = databaseOf({ projectName: saved.project.name, spec });
+    const isTaken = (path: string): boolean =>
+      (spec.volumes ?? []).some(({ target = '', read_only: isReadOnly }) =>
+        isReadOnly === true ? cleanPath(target) === path : isWithin(cleanPath(target), path),
+      ) ||
+      parts.some(
+        (one) => one.kind === 'anonymous' && one.owner?.serviceName === name && isWithin(one.name, path),
+      ) ||
+      // Another version of a database has its files in another directory.
+      (database?.isServer === true && isDataDir(database, path));
+    const volumes = (present.project.services[name]?.volumes ?? []).filter(
+      ({ target = '' }) => ends.includes(cleanPath(target)) && !isTaken(cleanPath(target)),
+    );
+    added.push({ ...spec, volumes });
+    return volumes.length === 0 ? spec : { ...spec, volumes: [...(spec.volumes ?? []), ...volumes] };
+  });
+  const volumes = {
+    ...picked(present.project.volumes, added.flatMap(volumeKeysOf)),
+    ...saved.project.volumes,
+  };
+  const files = { ...picked(present.files, added.flatMap(fileKeysOf)), ...saved.files };
+  return { ...next, files, project: { ...next.project, volumes } };
+}
+
+function picked<Value>(
+  all: Readonly<Record<string, Value>> = {},
+  keys: readonly string[],
+): Record<string, Value> {
+  return Object.fromEntries(Object.entries(all).filter(([key]) => keys.includes(key)));
+}
+
 /** Adds the present routes of these hosts that the backup lacks, with the certificates and pages that they name. */
 function withDomains(saved: Deployment, present: Deployment, hosts: readonly string[]): Deployment {
   const known = Object.values(saved.project.services).flatMap(routesOf).flatMap(hostsOf);
@@ -160,22 +203,17 @@ function withDomains(saved: Deployment, present: Deployment, hosts: readonly str
     return later.length === 0 ? spec : { ...spec, 'x-ingress': [...itemsOf(spec), ...later] };
   });
   const { project, secretData, configData } = next;
-  const used = <Value>(
-    all: Readonly<Record<string, Value>> = {},
-    keysOf: typeof secretKeysOf,
-  ): Record<string, Value> => {
-    const keys = Object.values(project.services).flatMap(keysOf);
-    return Object.fromEntries(Object.entries(all).filter(([key]) => keys.includes(key)));
-  };
+  const secretKeys = Object.values(project.services).flatMap(secretKeysOf);
+  const configKeys = Object.values(project.services).flatMap(configKeysOf);
   return {
     ...next,
     project: {
       ...project,
-      secrets: { ...used(present.project.secrets, secretKeysOf), ...project.secrets },
-      configs: { ...used(present.project.configs, configKeysOf), ...project.configs },
+      secrets: { ...picked(present.project.secrets, secretKeys), ...project.secrets },
+      configs: { ...picked(present.project.configs, configKeys), ...project.configs },
     },
-    secretData: { ...used(present.secretData, secretKeysOf), ...secretData },
-    configData: { ...used(present.configData, configKeysOf), ...configData },
+    secretData: { ...picked(present.secretData, secretKeys), ...secretData },
+    configData: { ...picked(present.configData, configKeys), ...configData },
   };
 }
 

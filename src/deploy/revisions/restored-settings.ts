@@ -1,6 +1,6 @@
 import type { Deployment } from '../../model/deployment.ts';
 import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
-import { withDatabasesOf, withRemovedDatabases } from '../../spec/print/edit-databases.ts';
+import { mountEndsIn, withDatabasesOf, withRemovedDatabases } from '../../spec/print/edit-databases.ts';
 import { hostsIn } from '../../spec/print/edit-routes.ts';
 import { lastOf } from '../events.ts';
 import { fromRevision, overrideIn } from './from-revision.ts';
@@ -16,6 +16,7 @@ export async function restoredSettings({
   const savedOverride = (saved.loadedFrom && overrideIn(saved.loadedFrom)) ?? '';
   return {
     hosts: hostsIn(override),
+    mountEnds: Object.keys(saved.project.services).map((name) => [name, mountEndsIn(override, name)]),
     // An application without an override file gets the whole file of the backup.
     override: override && withDatabasesOf(withRemovedDatabases(override, savedOverride), savedOverride),
     ...(Object.keys(passwords).length > 0 && { reloaded: await withPasswords(saved, passwords) }),

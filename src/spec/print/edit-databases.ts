@@ -155,6 +155,11 @@ function editsFor(kind: DatabaseKind, document: Document, model: Document): Edit
   ];
 }
 
+/** Lists the sources and the targets of the mounts that the text of a compose file gives to a service. */
+export function mountEndsIn(text: string, service: string): string[] {
+  return mountsIn(editableDocument(text), ['services', service]).flatMap(endsOf);
+}
+
 function mountsIn(document: Document, service: readonly string[]): unknown[] {
   return [valueAt(document, [...service, 'volumes']) ?? []].flat();
 }
