@@ -147,6 +147,25 @@ test.for([
   ).toEqual(logins);
 });
 
+const withAccount = (password, more = {}) => ({ DB_USER: 'web', KEY: password, ...more });
+test.for([
+  ['a variable of any name', withAccount, ['web:new:']],
+  ['a list of keys', (password) => ({ DSN: `host=db user=web password=${password}` }), ['web:new:']],
+  ['a variable beside a URL', (KEY) => ({ URL: 'pg://web@db/x', KEY }), ['web:new:']],
+  ['a variable without a user', (KEY) => ({ KEY }), []],
+  ['a copy of a password that stays', (password) => withAccount(password, { PASSWORD: 'old' }), []],
+  [
+    'the URL of another host',
+    (password) => withAccount(password, { URL: `smtp://a:${password}@b` }),
+    [],
+  ],
+] as const)('the logins to try after a change of %s', ([, variablesWith, logins]) => {
+  const file = (password) =>
+    fileOf({ db: on('a'), web: service({ environment: variablesWith(password) }) });
+  const found = loginChangesOf(changeOf(worldAfter(file('old')).view, file('new')));
+  expect(found.map(({ after }) => Object.values(after).join(':'))).toEqual(logins);
+});
+
 test('after a return across a migration, the advice goes forward again', () => {
   const adviceAfter = (trial) =>
     JSON.stringify(releaseAdvice(worldAfter(first).view, 'shop', { returnedTo: 1, held: {}, trial }));

@@ -30,13 +30,20 @@ export type LoginChange = NewLogin & {
   readonly hasSetup: boolean;
 };
 
+type Named = readonly [name: string, text: string];
+
 /** The texts of a service that may have a login: those that it has, those that it would have, and the new ones. */
 type Client = {
   readonly name: string;
   readonly known: string[];
   readonly texts: string[];
   readonly gained: string[];
+  /** Its present values and its next ones, by their names. */
+  readonly values: readonly [ReadonlyMap<string, string>, ReadonlyMap<string, string>];
 };
+
+/** The number of logins that are guessed for one client. */
+const guessesMax = 8;
 
 export function loginChangesOf(change: ComparedChange): LoginChange[] {
   const { view, present, next } = change;
@@ -55,11 +62,11 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     });
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
-    const ofUrls = clients
-      .flatMap((one) => byUrls(one, [service.name, nextName]))
+    const ofClients = clients
+      .flatMap((one) => [...byUrls(one, [service.name, nextName]), ...byChangedValues(one)])
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
     const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
-    return [...ofServer, ...merged(ofUrls)].map((one, index) => ({
+    return [...ofServer, ...merged(ofClients)].map((one, index) => ({
       ...one,
       key: `${service.name}/${one.before.user}/${index}`,
       service,
@@ -157,6 +164,39 @@ function byUrls({ name, known, gained }: Client, hosts: readonly string[]): NewL
   });
 }
 
+/** Pairs each changed value of a client with each user name that it keeps. Only the server knows which is a login. */
+function byChangedValues({ name, texts, values: [present, next] }: Client): NewLogin[] {
+  const users = [...next].flatMap(([key, value]) =>
+    value !== '' && present.get(key) === value && /(?:user(?:_?name)?|login|role|uid)$/i.test(key)
+      ? value
+      : [],
+  );
+  // A client that keeps the present value under another name may log in with that.
+  const others = [...next].flatMap(([key, value]) =>
+    /(?:user|name|database|host|db)$/i.test(key) ? [] : value,
+  );
+  const rank = ([key]: [string, string]): number => (/pass|pw|secret/i.test(key) ? 0 : 1);
+  const isGuess = (before: string, after: string): boolean =>
+    ![before, after].includes('') &&
+    before !== after &&
+    // A URL and a list of keys are only tried by their parts.
+    !/:\/\/|[\s;]\w+=/.test(after) &&
+    !texts.some((one) => one.includes(`:${after}@`)) &&
+    !others.some((one) => hasPassword(one, before));
+  const changed = [...next]
+    .sort((a, b) => rank(a) - rank(b))
+    .map(([key, after]) => ({ before: present.get(key) ?? '', after }))
+    .filter(({ before, after }) => isGuess(before, after));
+  const logins = changed.flatMap(({ before, after }) =>
+    [...new Set(users)].map((user) => ({
+      before: { user, password: before, database: '' },
+      after: { user, password: after, database: '' },
+      clients: [name],
+    })),
+  );
+  return logins.slice(0, guessesMax);
+}
+
 /** Joins the clients that get the same login. */
 function merged(logins: readonly NewLogin[]): NewLogin[] {
   return [...Map.groupBy(logins, (one) => JSON.stringify(one.after)).values()].flatMap((same) =>
@@ -182,9 +222,11 @@ function loginInUrl(text: string, hosts: readonly string[]): Login | null {
 function clientsOf(change: ComparedChange): Client[] {
   return [...change.next].map(([name, spec]) => {
     const running = change.present.find((one) => one.name === name);
-    const known = running === undefined ? [] : textsOf(storedSettings(change.view, running));
-    const texts = textsOf(nextSettings(change, name, spec));
-    return { name, known, texts, gained: texts.filter((text) => !known.includes(text)) };
+    const before = running === undefined ? [] : textsOf(storedSettings(change.view, running));
+    const after = textsOf(nextSettings(change, name, spec));
+    const [known = [], texts = []] = [before, after].map((all) => all.map(([, text]) => text));
+    const gained = texts.filter((text) => !known.includes(text));
+    return { name, known, texts, gained, values: [valuesIn(before), valuesIn(after)] };
   });
 }
 
@@ -220,11 +262,23 @@ function hasRecipe(project: Project, spec: Service): boolean {
     .some((dump) => recipeOf(dump) !== null);
 }
 
-/** Lists the texts in which a service may get a password. */
-function textsOf({ spec: { environment = {}, command, secrets = [] }, read }: Settings): string[] {
+/** Lists the texts in which a service may get a password, each with the name of its variable or secret. */
+function textsOf({ spec: { environment = {}, command, secrets = [] }, read }: Settings): Named[] {
   return [
-    ...Object.values(environment).flatMap((one) => one ?? []),
-    ...(command ?? []),
-    ...secrets.map(({ source = '' }) => decoded(read(source))),
+    ...Object.entries(environment).flatMap(([name, one]): Named[] => (one == null ? [] : [[name, one]])),
+    ...(command ?? []).map((one, index): Named => [`${index}`, one]),
+    ...secrets.map(({ source = '' }): Named => [source, decoded(read(source))]),
   ];
+}
+
+/** Adds the values inside texts, such as those of `user=web password=x`, and the user of `postgres://web@db`. */
+function valuesIn(texts: readonly Named[]): Map<string, string> {
+  const inner = texts.flatMap(([name, text]) => [
+    ...Array.from(text.matchAll(/\b(\w{1,64})=([^\s;&]+)/g), ([, key, value = '']): Named => [
+      `${name} ${key}`,
+      value,
+    ]),
+    [`${name} URL user`, /:\/\/(\w+)@/.exec(text)?.[1] ?? ''] as const,
+  ]);
+  return new Map([...inner, ...texts]);
 }
