@@ -96,6 +96,7 @@ export type PreparedDeployment = Deployment &
     readonly restores?: number;
     /** See `DeploymentRecord`. */
     readonly restoredFrom?: string;
+    readonly savedMs?: number;
     /**
      * The one service that it puts, and what that has to be until then: see cluster/decide/docker-
      * clients/service-put.ts.

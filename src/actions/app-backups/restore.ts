@@ -284,6 +284,7 @@ function deploymentOf({
     options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
     kept: null,
     restoredFrom: text,
+    savedMs: chosenMs,
   };
 }
 

@@ -138,6 +138,7 @@ function newRecord(
     commit,
     restores,
     restoredFrom,
+    savedMs,
     loadedFrom,
     spared = [],
     declinedPlaces = [],
@@ -165,6 +166,7 @@ function newRecord(
     ...(restores === undefined ? {} : { restores }),
     ...(spared.length === 0 ? {} : { spared, declinedPlaces }),
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
+    ...(savedMs === undefined ? {} : { savedMs }),
     ...(loadedFrom?.undelivered && { undelivered: loadedFrom.undelivered }),
     ...(options.isAtomic === true
       ? {}

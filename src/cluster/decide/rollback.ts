@@ -206,6 +206,7 @@ type ShownRecord = Omit<
   | 'spared'
   | 'declinedPlaces'
   | 'editedFiles'
+  | 'savedMs'
 >;
 
 export type RevisionSummary = ShownRecord & {
@@ -291,6 +292,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     spared: _spared,
     declinedPlaces: _declinedPlaces,
     editedFiles: _editedFiles,
+    savedMs: _savedMs,
     error: _error,
     ...shown
   } = revision.deployment ?? {};

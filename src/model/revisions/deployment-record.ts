@@ -31,6 +31,8 @@ export type DeploymentRecord = {
   readonly editedFiles?: readonly string[];
   /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */
   readonly restoredFrom?: string;
+  /** When that backup was made. The restore has undone the revisions since then. */
+  readonly savedMs?: number;
   /** See `RevisionSource`. */
   readonly undelivered?: readonly string[];
   /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */

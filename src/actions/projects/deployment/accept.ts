@@ -13,7 +13,7 @@ import { badRequest } from '../../../base/bad-request.ts';
 
 export type DeployingCaller = Caller & Pick<CheckOptions, 'logins'>;
 export type GivenDeployment = Deployment &
-  Pick<PreparedDeployment, 'logins' | 'kept' | 'put' | 'restoredFrom'>;
+  Pick<PreparedDeployment, 'logins' | 'kept' | 'put' | 'restoredFrom' | 'savedMs'>;
 
 export type UpOptions = {
   readonly goal: Goal;

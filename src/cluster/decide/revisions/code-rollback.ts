@@ -2,6 +2,7 @@ import { AppError } from '../../../base/app-error.ts';
 import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
+import type { DeploymentRecord } from '../../../model/revisions/deployment-record.ts';
 import { builtImageId, builtImageKey } from '../../../model/services/borrowed.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { hasFailed, presentRevision, versionsOf } from '../revisions.ts';
@@ -62,21 +63,30 @@ export function rollbackTarget(view: View, projectName: string, number: number |
   };
 }
 
-/** The last revision before this one that has worked, that no rollback has undone, and that has other code. */
+/** The last revision before this one that has worked, that nothing has undone, and that has other code. */
 export function formerCode(view: View, after: RevisionObject): RevisionObject | undefined {
-  const all = revisionsOfProject(view, after.projectName);
-  const isUndone = ({ number }: RevisionObject): boolean =>
-    all.some(
-      (one) => one.number > number && !hasFailed(one) && (one.deployment?.restores ?? Infinity) < number,
-    );
-  return all.find(
+  return notUndone(revisionsOfProject(view, after.projectName)).find(
     (before) =>
       before.number < after.number &&
-      !isUndone(before) &&
       !hasFailed(before) &&
       resultOf(before) !== 'failed' &&
       differenceOf(view, { before, after }).hasOtherCode,
   );
+}
+
+/** Leaves out the revisions that a rollback or a restore has undone. In and out: the newest first. */
+function notUndone(revisions: readonly RevisionObject[]): RevisionObject[] {
+  const later: DeploymentRecord[] = [];
+  return revisions.filter((revision) => {
+    const { number, createdMs, deployment: record } = revision;
+    const undoing = later.filter(
+      ({ restores = Infinity, savedMs = Infinity }) => restores < number || savedMs < createdMs,
+    );
+    // An undone restore undoes nothing, and neither does a rollback that a restore has undone.
+    const isVoid = undoing.some((one) => (one.savedMs ?? record?.savedMs) !== undefined);
+    if (record !== undefined && !hasFailed(revision) && !isVoid) later.push(record);
+    return undoing.length === 0;
+  });
 }
 
 function alreadyRunning(view: View, running: RevisionObject): RollbackTarget['warnings'][number] {
