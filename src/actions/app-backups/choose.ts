@@ -22,6 +22,7 @@ import { backupRecords } from '../../model/schedules/schedules.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
 import { confined } from '../projects/deployment/accept.ts';
+import { presentRevisionOf } from '../projects/sources.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { warnOfLoss } from '../data-steps/loss-warning.ts';
@@ -34,7 +35,10 @@ import { warn } from '../data-steps/backup-steps.ts';
 import { applicationData } from '../../cluster/decide/locations/application-data.ts';
 import { type FittedBackup, fitToSettings } from './present-settings.ts';
 
-type Wanted = {
+/** In a recovery: stores the newer settings, and returns the backup without those that must not come back. */
+export type Recovering = { readonly settle?: (saved: Manifest, savedMs: number) => Promise<Manifest> };
+
+type Wanted = Recovering & {
   readonly project: string;
   readonly from: string;
   readonly snapshot?: string | undefined;
@@ -48,7 +52,7 @@ type Wanted = {
 export async function chooseBackup(
   command: Command,
   archive: Archive,
-  { project, from, snapshot: id, caller, isDataOnly = false, isIsolated, isRehearsal }: Wanted,
+  { project, from, snapshot: id, caller, isDataOnly = false, isIsolated, isRehearsal, settle }: Wanted,
 ): Promise<FittedBackup & { readonly text: string; readonly savedMs: number }> {
   const all = await archive.list();
   const manifests = all.filter(isManifest);
@@ -80,7 +84,9 @@ export async function chooseBackup(
   for (const one of found.warnings) warn(command, one);
   if (id === undefined) warnOfLoss(command, { kind: 'application', name: from });
   warnOfDamage(command, archive);
-  const whole = await readManifest(archive, found.snapshot);
+  const savedMs = Date.parse(found.snapshot.time);
+  const read = await readManifest(archive, found.snapshot);
+  const whole = (await settle?.(read, savedMs)) ?? read;
   // Read-only paths belong to the revision. A deployer gets its copies of them, which need no permit.
   const saved =
     isDataOnly || isLimited(caller.user) ? withoutReadOnlyParts(whole) : withReadOnlyParts(whole);
@@ -101,7 +107,10 @@ export async function chooseBackup(
   const copy =
     isDataOnly || project === from ? null : underName(saved, project, { isIsolated, isRehearsal });
   const isInPlace = copy === null && !isDataOnly;
-  const present = isInPlace ? presentOf(command, project) : null;
+  const deployed = isInPlace ? presentOf(command, project) : null;
+  // The revision of an older store has nothing that came after the backup.
+  const isOlder = (presentRevisionOf(command.context.queries, project)?.createdMs ?? 0) < savedMs;
+  const present = settle !== undefined && isOlder ? null : deployed;
   const { backup: given, overrideChange }: FittedBackup = isInPlace
     ? await fitToSettings(command, inPlace(command, saved), { caller, present: present?.deployment })
     : { backup: copy?.backup ?? dataAlone(command, saved, project) };
@@ -123,12 +132,7 @@ export async function chooseBackup(
     warnOfCopy(command, copy.dropped, { project, from, isIsolated });
   }
   const parts = withRecipeLoads(backup, { saved, isDataOnly });
-  return {
-    backup: { ...backup, parts },
-    overrideChange,
-    text,
-    savedMs: Date.parse(found.snapshot.time),
-  };
+  return { backup: { ...backup, parts }, overrideChange, text, savedMs };
 }
 
 function warnOfDamage(command: Command, { variables }: Archive): void {

@@ -16,7 +16,7 @@ import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
 import { checkPlaces, warnOfMissingPaths } from './checks.ts';
-import { chooseBackup } from './choose.ts';
+import { chooseBackup, type Recovering } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
 import { warnOfChangedProject } from './changed-project.ts';
 import { ownersFor } from './owners.ts';
@@ -33,7 +33,7 @@ import { claimedFor } from './targets.ts';
 import { loadContents } from './file-contents.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
 
-type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
+type Wanted = ValueOf<typeof restoreProject.body.shape> & Recovering & { readonly project: string };
 
 /** `compose restore`: a restore whose source is a backup in a repository. */
 export async function restoreApplication(

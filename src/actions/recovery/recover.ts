@@ -8,8 +8,10 @@ import { type Command, lockFor } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { restore } from '../volume-data/restore.ts';
 import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
+import type { Recovering } from '../app-backups/choose.ts';
 import { restoreApplication } from '../app-backups/restore-backup.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import { storeNewerSettings, warnOfOtherBackups } from './older-store.ts';
 import { inRecoveryOrder } from './order.ts';
 import { recoverReadOnlyFiles } from './read-only-files.ts';
 import { applicationData } from '../../cluster/decide/locations/application-data.ts';
@@ -56,6 +58,7 @@ export async function recover(command: Command, caller: Caller): Promise<void> {
       );
       failed.push(name);
     }
+  await warnOfOtherBackups(command, paused);
   if (waiting.size > 0)
     throw backupFailure(
       `these schedules stay paused: ${Array.from(waiting, (one) => one.name).join(', ')}`,
@@ -155,7 +158,9 @@ async function bringBack(
         ),
     );
     if (isAtWork) throw backupFailure(`${project} already runs with data, which is left alone`);
-    await restoreApplication(command, { project, repository, close }, caller);
+    const settle: Recovering['settle'] = (saved, savedMs) =>
+      storeNewerSettings(command, { project, saved, savedMs });
+    await restoreApplication(command, { project, repository, close, settle }, caller);
   } else if (source.kind === 'volume') {
     const { name, repository } = source;
     const volume = command.holds.volume(name);

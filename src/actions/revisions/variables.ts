@@ -155,17 +155,19 @@ export function editVariables(table: RecordTable, queries: Queries, edit: Variab
   if (source !== null && set === 'production') table.put(sourceRecords, project, withCopy(source, next));
 }
 
-/** Sets the variables of a backup. Those that it lacks stay. */
+/** Sets the variables of a backup. Those that it lacks stay, unless `isWhole`. */
 export function restoreVariables(
   table: RecordTable,
   {
     project,
     sets,
     isOfDeployer,
+    isWhole = false,
   }: {
     readonly project: string;
     readonly sets: Readonly<Record<string, Variables>>;
     readonly isOfDeployer: boolean;
+    readonly isWhole?: boolean;
   },
 ): void {
   for (const set of variableSets) {
@@ -177,9 +179,10 @@ export function restoreVariables(
         ...(isOfDeployer ? { isOfDeployer } : {}),
       },
     ]);
-    if (saved.length === 0) continue;
-    const next = { ...storedIn(table, { project, set }), ...Object.fromEntries(saved) };
-    table.put(variableRecords, `${project}/${set}`, next);
+    if (isWhole ? sets[set] === undefined : saved.length === 0) continue;
+    const next = { ...(!isWhole && storedIn(table, { project, set })), ...Object.fromEntries(saved) };
+    if (saved.length === 0) table.remove(variableRecords, `${project}/${set}`);
+    else table.put(variableRecords, `${project}/${set}`, next);
     const source = table.get(sourceRecords, project);
     if (source !== null && set === 'production')
       table.put(sourceRecords, project, withCopy(source, next));
