@@ -10,6 +10,8 @@ test.for([
   ['it returns to the restored code', '1, 2, restore 1, 3', 3],
   ['a restore of a newer backup brings its past back', '1, 2, 3, restore 1, restore 3', 2],
   ['a restore undoes a rollback', '1, 2, 3, back 1, restore 3', 2],
+  ['an update of its revision changes nothing', '1, 2, 3, restore 2, again 2', 1],
+  ['nor does it after a rollback', '1, 2, 3, back 2, again 2', 1],
   ['a restore that has failed undoes nothing', '1, 2, 3, restore 1, back 3', 2],
 ] as const)('a rollback after a restore: %s', ([, story, expected]) => {
   const world = worldAfter();
@@ -19,6 +21,7 @@ test.for([
     world.nowMs += 1_000;
     world.up({
       ...fileOf({ web: web(`${number}`) }),
+      ...(verb === 'again' && { commit: 'abc' }),
       ...(verb === 'back' && { restores: number }),
       ...(verb === 'restore' && { restoredFrom: 'snapshot', savedMs: former.createdMs + 1 }),
     });

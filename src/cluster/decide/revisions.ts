@@ -119,13 +119,19 @@ export function recordRevision(
     projectName: project.name,
     number,
     ...content,
-    deployment: record,
+    deployment: { ...record, ...(isUpdated && undoingOf(same)) },
     ...(originalMs === undefined ? {} : { originalMs }),
     ...(commit === undefined ? {} : { commit }),
     ...(kept === undefined ? {} : { kept }),
     ...(texts.length === 0 ? {} : { source: texts }),
   };
   return [...stored, ...added.map(put), put(revision)];
+}
+
+/** What a rollback or a restore has undone stays undone when its revision is updated. */
+function undoingOf({ deployment }: RevisionObject): Pick<DeploymentRecord, 'restores' | 'savedMs'> {
+  const { restores, savedMs } = deployment ?? {};
+  return { ...(restores !== undefined && { restores }), ...(savedMs !== undefined && { savedMs }) };
 }
 
 /** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
