@@ -126,7 +126,7 @@ sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=
 mounts-options = --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --steps="$(STEPS)" --files="$(FILES)" --stories="$(STORIES)" --shorten="$(SHORTEN)"
 
 .PHONY: sim-mounts
-sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [STORIES=team|mishaps] [SHORTEN=1]
+sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [STORIES=team|mishaps|returns] [SHORTEN=1]
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/mounts/main.ts $(mounts-options)
 
 .PHONY: sim-deployments

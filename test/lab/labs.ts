@@ -108,7 +108,7 @@ export const labs: Readonly<Record<string, LabRow>> = {
   mounts: {
     help:
       'Play random stories of deployments, and check the files, variables and routes after each step: ' +
-      '[SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [STORIES=team|mishaps] [FROM=commit] [RELEASE=commit]',
+      '[SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [STORIES=team|mishaps|returns] [FROM=commit] [RELEASE=commit]',
     script: 'mounts/main.ts',
     args: (given) =>
       flags(

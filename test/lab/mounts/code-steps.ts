@@ -57,6 +57,22 @@ export async function deploy(
   await story.judge({ isUntouched });
 }
 
+/** `env apply`, and a deployment of the code that runs, change nothing. It uses none of the seed's choices. */
+export async function stepAfter(story: Story): Promise<void> {
+  const { model, site, layout } = story;
+  const way = layout.ways.find((one) => one !== 'editor');
+  const commands = [
+    () => site.run('env', 'apply', 'app'),
+    ...(way === undefined
+      ? []
+      : [() => site.deploy(way, model.code, { running: model.code, isAtomic: true })]),
+  ];
+  for (const command of commands) {
+    await story.change(model.code, model.stored, command);
+    await story.judge();
+  }
+}
+
 /** Changes files and x bits, and often nothing else. The editor only changes and adds texts. */
 function edited({ layout, model: { code }, pick, site, ...story }: Story, way: Way, word: string): Code {
   const files = new Map(code.files);

@@ -7,10 +7,12 @@ import { stepNames, unfold } from './plot.ts';
 import { publicLayoutOf } from './public-layout.ts';
 import { Fault, Story } from './story.ts';
 import { kindOf, type OpenServers, playTeam, shorten } from './team/play.ts';
-import { allTurns, mishapsOf, plotOf } from './team/plot.ts';
+import { allTurns, mishapsOf, plotOf, returnsOf } from './team/plot.ts';
 
 /** `log`: the steps, of which the last one has the fault. */
 export type Verdict = { readonly log: readonly string[]; readonly fault: string | null };
+
+const plots = { team: plotOf, mishaps: mishapsOf, returns: returnsOf };
 
 /** The options of `make lab-mounts` and `make sim-mounts`. An empty one has its default. */
 export function readOptions() {
@@ -62,7 +64,7 @@ export async function judgeAll(
   from?: string,
 ): Promise<never> {
   const { values } = readOptions();
-  if (values.stories !== '') throw new Error('STORIES must be team, mishaps, or empty');
+  if (values.stories !== '') throw new Error('STORIES must be team, mishaps, returns, or empty');
   const [only, steps] = [listed('ONLY', values.only, ways), listed('STEPS', values.steps, stepNames)];
   const results: boolean[] = [];
   const judge = async (title: string, seed: number, layout: Layout): Promise<void> => {
@@ -92,7 +94,7 @@ export async function judgeTeams(open: OpenServers): Promise<never> {
   for (const seed of seedsOf(values)) {
     verdicts.push({
       seed,
-      ...(await playTeam(open, seed, named ?? (values.stories === 'team' ? plotOf : mishapsOf)(seed))),
+      ...(await playTeam(open, seed, named ?? plots[values.stories](seed))),
     });
     report(`SEED=${seed}`, verdicts.at(-1));
   }

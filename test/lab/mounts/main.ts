@@ -24,6 +24,6 @@ const from = release?.isUpgraded
   : undefined;
 
 const diskMb = values.stories === 'mishaps' ? 1_000 : undefined;
-if (['team', 'mishaps'].includes(values.stories))
+if (['team', 'mishaps', 'returns'].includes(values.stories))
   await judgeTeams(() => LabServers.open(positionals[0] ?? null, release?.program, diskMb));
 else await judgeAll((layout) => LabMachines.open(layout, positionals[0] ?? null, release), from);

@@ -91,6 +91,9 @@ export const stepNames: readonly string[] = Object.keys(steps);
 
 const stepsPerStory = 4;
 
+/** The steps after which the next ordinary one must change nothing. */
+const returns = ['rollback', 'promotion', 'recovery'];
+
 /** Takes the steps that the seed chooses, or the named ones. Errors: Fault. */
 export async function unfold(story: Story, named?: readonly string[]): Promise<void> {
   const take = (name: string, step: Step['take'] = steps[name].take): Promise<void> => {
@@ -102,6 +105,7 @@ export async function unfold(story: Story, named?: readonly string[]): Promise<v
   if (story.machines.upgrade !== undefined) {
     await take('change');
     await take('upgrade', data.upgrade);
+    await take('step-after', code.stepAfter);
   }
   let isEditDue = story.machines.upgrade !== undefined;
   for (const given of named ?? Array<undefined>(stepsPerStory).fill(undefined)) {
@@ -115,6 +119,8 @@ export async function unfold(story: Story, named?: readonly string[]): Promise<v
     await take(name);
     // The directory of a shell was lost with its server, and so was its repository.
     if (name === 'recovery' && story.site.isShell) return;
+    if (named === undefined && returns.includes(name) && hasPresentSettings(story))
+      await take('step-after', code.stepAfter);
     isEditDue = steps[name].isFollowedByEdit === true || (isEditDue && name !== 'edit');
   }
   if (isEditDue && named === undefined) await take('edit');

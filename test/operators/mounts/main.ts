@@ -15,7 +15,7 @@ const ofTeams = [
   [/\/file-stream\.ts node:zlib$/, import.meta.resolve('../instant-zlib.ts')],
   [/\/src\/actions\/\S+ \S+\/tree-size\.ts$/, import.meta.resolve('./team/tree-size.ts')],
 ] as const;
-const isOfTeams = process.argv.some((one) => /^--stories=(?:team|mishaps)$/.test(one));
+const isOfTeams = process.argv.some((one) => /^--stories=(?:team|mishaps|returns)$/.test(one));
 
 await useStandIns([
   ...(isOfTeams ? ofTeams : []),

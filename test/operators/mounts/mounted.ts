@@ -7,6 +7,7 @@ import {
   readlinkSync,
   rmSync,
   statSync,
+  utimesSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Mount } from '../../lab/mounts/layout.ts';
@@ -73,7 +74,7 @@ function fileAt(path: string): File {
 export function write(
   mounts: Mounts,
   { mount, name, action, word, isAsUser }: Write,
-  user: string | null,
+  { user, nowMs }: { readonly user: string | null; readonly nowMs: number },
 ): boolean {
   const mounted = mounts.get(mount.target);
   const file = join(pathOf(mounted), name);
@@ -84,7 +85,11 @@ export function write(
   const writeBit = changed.uid === uid ? 0o200 : changed.gid === gid ? 0o020 : 0o002;
   if (uid !== 0 && (changed.mode & writeBit) === 0) return false;
   if (action === 'delete') rmSync(file);
-  if (action === 'append') appendFileSync(file, `\n${mark}${word}\n`);
+  if (action === 'append') {
+    appendFileSync(file, `\n${mark}${word}\n`);
+    // The daemons compare this time with their simulated clocks.
+    utimesSync(file, new Date(nowMs), new Date(nowMs));
+  }
   if (isNew && uid !== 0) chownSync(file, uid, gid);
   return true;
 }

@@ -118,7 +118,7 @@ export class SimulatedMachines implements Machines {
       process: `${id} ${machine.engine.containers.get(id).pid}`,
       variables: [environment['CODE'], environment['PASSWORD']],
       seen: mounts.map((one) => look(mounted, one)),
-      couldWrite: writes.map((one) => write(mounted, one, user)),
+      couldWrite: writes.map((one) => write(mounted, one, { user, nowMs: this.nowMs() })),
     };
   }
 

@@ -12,6 +12,7 @@ test('what runs follows from the code, the settings and the data', { timeout: 60
 });
 
 test.for([
+  [13, "a container's writes after a move are newer than the shell's files"],
   [16, 'linked services follow a constraint, and a rollback waits for those on a failed version'],
   [105, 'a read-only path gets its files when the data in it moves'],
   [107, 'the editor keeps the files that it has not changed'],
@@ -44,6 +45,10 @@ test(
     expectToPass(1, '--seed=20007', '--only=shell', '--steps=password,move');
   },
 );
+
+test('the step after a restore, a recovery or a rollback changes nothing', { timeout: 600_000 }, () => {
+  expectToPass(10, '--stories=returns');
+});
 
 test('what served comes back after a crash in the middle of a command', { timeout: 600_000 }, () => {
   expectToPass(10, '--stories=mishaps');

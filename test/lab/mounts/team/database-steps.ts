@@ -1,6 +1,6 @@
 import type { User } from './cast.ts';
 import { apply, deploy, deployCommand, editOverride, mayBeRefused } from './everyday-steps.ts';
-import { type Database, postgresPaths } from './project.ts';
+import { type Database, postgresPaths, secondUser } from './project.ts';
 import { BrokenLaw, type TeamStory } from './story.ts';
 import { insertion } from './visit.ts';
 
@@ -28,6 +28,30 @@ export async function changePassword(story: TeamStory, user: User): Promise<void
   model.password = story.word('secret');
   await story.type(user, inDatabase(user, 'psql', '-c', `alter user app password '${model.password}'`));
   await storePassword(story, user);
+  await apply(story, user);
+}
+
+/** Gives the second user the stored password in the database. */
+export async function setSecondPassword(
+  story: TeamStory,
+  user: User,
+  verb: 'create' | 'alter',
+): Promise<void> {
+  const { model } = user.app;
+  await story.type(
+    user,
+    inDatabase(user, 'psql', '-c', `${verb} user ${secondUser} password '${model.secondPassword}'`),
+  );
+  model.hasFormerSecondLogin = false;
+}
+
+/** Creates the second user, or changes its password. */
+export async function changeAccount(story: TeamStory, user: User): Promise<void> {
+  const { model } = user.app;
+  const verb = model.secondPassword === undefined ? 'create' : 'alter';
+  model.secondPassword = story.word('secret');
+  await setSecondPassword(story, user, verb);
+  await story.type(user, ['env', 'set', '--secret', `REPORT_KEY=${model.secondPassword}`]);
   await apply(story, user);
 }
 
@@ -64,6 +88,7 @@ export async function moveRows(
   await story.type(user, inDatabase(user, 'psql', '-q', '-v', 'ON_ERROR_STOP=1'), {
     input: dump.stdout,
   });
+  if (model.secondPassword !== undefined) await setSecondPassword(story, user, 'create');
 }
 
 /** The new server has written to the mistyped volume, so the return may need the command that its refusal prints. */
@@ -110,6 +135,6 @@ export async function backUp(story: TeamStory, user: User): Promise<void> {
 }
 
 export async function restore(story: TeamStory, user: User): Promise<void> {
-  await story.type(user, ['backup', 'restore']);
+  story.restoreOutput = (await story.type(user, ['backup', 'restore'])).output;
   user.app.model.restore();
 }

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { createClient } from '../../../../src/api/client.ts';
@@ -83,15 +83,16 @@ export class LabServers implements Servers {
     work(createClient(httpTransport({ socketPath: `${this.#runDir(host)}/flotilla.sock` })));
 
   running: Servers['running'] = async (host) => {
-    const all = await this.call(host, (client) => client.call(listContainers, {}));
+    const all = await this.call(host, (client) => client.call(listContainers, { details: true }));
     const found: Running[] = [];
-    for (const { id, startedMs, projectName: application, serviceName: service } of all) {
+    for (const { id, startedMs, projectName: application, serviceName: service, details } of all) {
       const process = `${id} ${startedMs}`;
       if (!this.#files.has(process)) {
         const { isOk, output } = await this.exec(host, id, ['sh', '-c', filesScript]);
         this.#files.set(process, isOk ? output.trim() : null);
       }
-      found.push({ id, application, service, process, files: this.#files.get(process) });
+      const mounts = details.mounts.map((one) => one.Destination + (one.Name ? `=${one.Name}` : ''));
+      found.push({ id, application, service, process, files: this.#files.get(process), mounts });
     }
     return found;
   };
@@ -100,6 +101,25 @@ export class LabServers implements Servers {
     const { code, stdout, stderr } = await this.#machine(host).run(['container', 'exec', id, ...argv]);
     return { isOk: code === 0, output: code === 0 ? stdout : stderr };
   };
+
+  async backUpStore(host: Host): Promise<void> {
+    rmSync(this.#storeFile(host), { force: true });
+    await this.#machine(host).ok(['store', 'backup', this.#storeFile(host)]);
+  }
+
+  async replace(host: Host): Promise<void> {
+    const machine = this.#machine(host);
+    await machine.powerOff();
+    rmSync(join(machine.dir, 'root'), { recursive: true });
+    mkdirSync(join(machine.dir, 'root'));
+    await machine.powerOn();
+    await machine.ok(['store', 'restore', this.#storeFile(host)]);
+    await buildPostgres(machine);
+  }
+
+  #storeFile(host: Host): string {
+    return join(this.#machine(host).dir, 'store.backup');
+  }
 
   wait(ms: number): Promise<void> {
     return setTimeout(ms);

@@ -33,6 +33,7 @@ export async function addVolume(story: TeamStory, user: User): Promise<void> {
   await story.inWeb(app, `mkdir ${path} && cd ${path} && seq 3000 | xargs touch`);
   await story.type(user, ['volume', 'add', path, '--service', app.names.web]);
   app.model.keys = [...app.model.keys, app.model.storedKey];
+  app.model.volumes = [...app.model.volumes, path];
   const count = await story.inWeb(app, `ls ${path} | wc -l`);
   if (count !== null && count !== '3000')
     throw new BrokenLaw({ law: 2, what: 'a new volume lacks its files', detail: count });

@@ -3,7 +3,7 @@ import { castOf, roles } from './cast.ts';
 import { hintsIn } from './hints.ts';
 import { Model, type Seen } from './model.ts';
 import { shorten } from './play.ts';
-import { allTurns, mishapsOf, plotOf } from './plot.ts';
+import { allTurns, mishapsOf, plotOf, returnsOf } from './plot.ts';
 import { type Code, filesOf, otherNames, type Traits, usualNames } from './project.ts';
 
 const traits: Traits = {
@@ -17,6 +17,8 @@ const seen: Seen = {
   mounted: 'm0',
   key: 'live',
   password: 'a',
+  secondPassword: '',
+  mounts: [],
   domains: [],
   rows: ['row1'],
 };
@@ -72,6 +74,13 @@ test('a restore takes the rows and the code back, and keeps the domains', () => 
   expect(model.breachIn({ ...seen, domains: ['shop.test'] }, false)).toBeNull();
 });
 
+test('a rollback after a restore never returns to the code that the restore has undone', () => {
+  const model = modelAfter([{ version: 'v1' }]);
+  model.restore();
+  model.rollBack();
+  expect(model.breachIn({ ...seen, version: 'v1' }, false)?.law).toBe(3);
+});
+
 test.for(['added', 'pulled'] as const)('only an added database follows a restore: %s', (database) => {
   const model = modelAfter([{ database: upgraded }], { database });
   model.restore();
@@ -89,9 +98,9 @@ test('the seeds give each step to each user, and each kind of database to the sh
   const seeds = Array.from({ length: 1_000 }, (_, seed) => seed);
   const turns = new Set(seeds.flatMap(plotOf));
   const stepOf = (turn) => turn.split('@')[0];
-  const mishaps = new Set(seeds.flatMap(mishapsOf).map(stepOf)).difference(
-    new Set([...turns].map(stepOf)),
-  );
+  const mishaps = new Set(
+    [...seeds.flatMap(mishapsOf), ...seeds.flatMap(returnsOf)].map(stepOf),
+  ).difference(new Set([...turns].map(stepOf)));
   expect(turns).toEqual(new Set(allTurns.filter((turn) => !mishaps.has(stepOf(turn)))));
   const casts = seeds.map((seed) => castOf(seed, usualNames, String));
   expect(new Set(casts.map((one) => one.owner.app.traits.database)).size).toBe(3);

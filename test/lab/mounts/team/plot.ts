@@ -4,6 +4,7 @@ import { type Role, roles, type User } from './cast.ts';
 import * as database from './database-steps.ts';
 import * as everyday from './everyday-steps.ts';
 import * as mishap from './mishap-steps.ts';
+import * as returns from './return-steps.ts';
 import type { TeamStory } from './story.ts';
 
 type Step = {
@@ -68,6 +69,14 @@ const ordinary: Readonly<Record<string, Step>> = {
 };
 
 const hasFiles = (_: User, story: TeamStory): boolean => story.servers.freeBytes !== undefined;
+/** The story's only application is on this server, and the backup of the store has its schedule. */
+const canRecover = ({ app }: User, story: TeamStory): boolean =>
+  app.model.hasStoreBackup &&
+  Object.values(story.cast).every((one) => one.app === app || !one.app.model.isDeployed);
+const recoveries = ([undefined, 'PAY_KEY', 'NOTE'] as const).map((variable): [string, Step] => [
+  variable === undefined ? 'recover' : `recover-with-${variable}`,
+  { take: (story, user) => returns.recover(story, user, variable), needs: [isOnLaptop, canRecover] },
+]);
 const crashes = [10, 50, 150, 300, 600, 1_000, 2_000, 4_000].flatMap((afterMs) =>
   ['kill', 'cut'].map((verb): [string, Step] => [
     `${verb}-${afterMs}`,
@@ -84,6 +93,20 @@ export const steps: Readonly<Record<string, Step>> = {
   upload: { take: mishap.leaveUpload, needs: [hasFiles, canDeploy] },
   'add-volume': { take: mishap.addVolume, needs: [canApply] },
   ...Object.fromEntries(crashes),
+  account: {
+    take: database.changeAccount,
+    // No check can know of a user that a restored database lacks.
+    needs: [
+      canApply,
+      ({ app: { model } }) => model.secondPassword !== undefined || model.backup === undefined,
+    ],
+  },
+  'store-backup': {
+    take: returns.backUpStore,
+    needs: [canApply, ({ app }) => app.model.backup !== undefined],
+  },
+  ...Object.fromEntries(recoveries),
+  'step-after': { take: returns.stepAfter },
 };
 
 /** A step and who takes it, as `edit@owner`. */
@@ -106,6 +129,40 @@ export function plotOf(seed: number): Turn[] {
     `${wayBack}@${main}`,
     `${pick('deploy', 'deploy', 'apply', 'hint')}@${main}`,
   ];
+}
+
+/** A story in which settings change between backups, and an ordinary step follows each return to an earlier state. */
+export function returnsOf(seed: number): Turn[] {
+  const pick = pickerOf(seed);
+  const role = pick<Role>('owner', 'owner', 'owner', 'neighbour', 'admin');
+  const kinds = [
+    'edit',
+    'edit',
+    'edit-file',
+    'key',
+    'domain',
+    'add-volume',
+    'add-volume',
+    'account',
+    'account',
+    'password',
+    'upgrade',
+  ];
+  const changes = (length: number): string[] =>
+    Array.from({ length }, () => pick(...kinds)).flatMap((one) =>
+      one === 'upgrade' ? [one, 'step-after'] : one,
+    );
+  const [older, newer] = pick(
+    ['store-backup', 'backup'],
+    ['store-backup', 'backup'],
+    ['backup', 'store-backup'],
+  );
+  const recovery = [older, ...changes(3), newer, ...changes(pick(0, 1)), pick(...recoveries)[0]];
+  const restore = [...changes(4), 'restore'];
+  const way = role === 'admin' ? restore : pick(restore, recovery);
+  const after = pick(['step-after', 'rollback'], ['rollback']);
+  const names = ['deploy', 'account', ...changes(1), 'backup', ...way, ...after, 'step-after'];
+  return names.map((name): Turn => `${name}@${role}`);
 }
 
 /** A story in which no row is at risk, and most commands meet a crash. */

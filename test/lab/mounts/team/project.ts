@@ -52,6 +52,9 @@ export type Code = {
   readonly databaseKeys?: object;
 };
 
+/** The web server also logs in as this user, once it has a password in REPORT_KEY. */
+export const secondUser = 'reports';
+
 const idle = { init: true, stop_signal: 'SIGKILL', restart: 'unless-stopped' };
 
 /** The texts, by their paths. */
@@ -77,6 +80,8 @@ export function composeFileOf(code: Code, traits: Traits, names: Names): object 
     environment: {
       ...(!traits.isWebBuilt && { CODE: code.version }),
       ...Object.fromEntries(['PAY_KEY', ...code.required].map((one) => [one, `\${${one}:?}`])),
+      REPORT_USER: secondUser,
+      REPORT_KEY: '${REPORT_KEY:-}',
       ...(traits.database !== 'added' && {
         DATABASE_URL: `postgres://app:${password}@${names.db}:5432/app`,
       }),

@@ -17,6 +17,8 @@ export type Running = {
   readonly service: string;
   readonly process: string;
   readonly files: string | null;
+  /** Each is `TARGET`, or `TARGET=VOLUME`. */
+  readonly mounts: readonly string[];
 };
 
 /** Kills the daemon of a server while a command runs, or cuts its power. The command then ends, too. */
@@ -39,6 +41,10 @@ export type Servers = {
   readonly call: <T>(host: Host, work: (client: Client<unknown>) => Promise<T>) => Promise<T>;
   readonly running: (host: Host) => Promise<Running[]>;
   readonly exec: (host: Host, id: string, argv: readonly string[]) => Promise<Outcome>;
+  /** Saves a server's store where it outlives that server. */
+  readonly backUpStore: (host: Host) => Promise<void>;
+  /** The server is lost, and a new one restores that store. */
+  readonly replace: (host: Host) => Promise<void>;
   readonly wait: (ms: number) => Promise<void>;
   readonly close: () => Promise<void>;
 };

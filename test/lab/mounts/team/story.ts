@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { getStatus } from '../../../../src/api/status.ts';
 import { type Application, castOf, type Role, type User } from './cast.ts';
 import { hintsIn } from './hints.ts';
-import type { Breach } from './model.ts';
+import type { Breach, Seen } from './model.ts';
 import { filesOf, type Names } from './project.ts';
 import { type Crash, type Host, hosts, type Running, type Servers, type Typed } from './servers.ts';
 import { visit } from './visit.ts';
@@ -34,12 +34,14 @@ export class TeamStory {
   isRefused = false;
   /** A user has gone on past a warning about a loss. That ends the story. */
   isLossAccepted = false;
+  /** What the last restore or recovery has printed, until the step after it. */
+  restoreOutput = '';
   /** It strikes the next command that changes containers or data. The user then repeats that command. */
   crash: Omit<Crash, 'host'> | undefined;
   /** What each user's last command has suggested. */
   readonly hints: Map<User, string[][]> = new Map();
-  /** The processes and the password of each application after the last step. */
-  readonly #last = new Map<Application, { processes: string; password: string }>();
+  /** The processes and the answers of each application after the last step. */
+  readonly #last = new Map<Application, { processes: string; seen: Seen }>();
   #wordCount = 0;
 
   constructor(servers: Servers, seed: number, names: Names) {
@@ -49,6 +51,11 @@ export class TeamStory {
 
   word(prefix: string): string {
     return `${prefix}${(this.#wordCount += 1)}`;
+  }
+
+  /** What the judge has last seen of an application. */
+  seenOf(app: Application): Seen {
+    return this.#last.get(app).seen;
   }
 
   /** Gives a user the present files, and at first the contexts, the repository and the link. */
@@ -180,11 +187,15 @@ export class TeamStory {
     model.password ??= seen.password;
     const last = this.#last.get(app);
     const processes = processesOf(running);
-    this.#last.set(app, { processes, password: seen.password });
+    this.#last.set(app, { processes, seen });
     if (!isMeant && processes !== last.processes)
       return { law: 1, what: 'other containers', detail: running.map((one) => one.service).join() };
-    if (isUnchanged && seen.password !== last.password)
-      return { law: 4, what: 'another login', detail: `${seen.password} instead of ${last.password}` };
+    if (isUnchanged && seen.password !== last.seen.password)
+      return {
+        law: 4,
+        what: 'another login',
+        detail: `${seen.password} instead of ${last.seen.password}`,
+      };
     return null;
   }
 }

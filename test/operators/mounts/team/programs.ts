@@ -83,20 +83,22 @@ export class Programs {
   /** Knows the commands of the stories, and the scripts with which Flotilla dumps, loads and tries a login. */
   run(id: string, { argv, environment = {} }: Command, input = ''): Answer {
     const { variables, mounted } = this.#processes.get(id);
-    const { CODE, PAY_KEY, DATABASE_URL } = variables;
+    const { CODE, PAY_KEY, DATABASE_URL, REPORT_KEY } = variables;
     if (argv.at(-1) === showScript)
-      return { code: 0, output: [CODE, PAY_KEY, DATABASE_URL, mounted].join(' ') };
+      return { code: 0, output: [CODE, PAY_KEY, DATABASE_URL, mounted.trim(), REPORT_KEY].join(' ') };
     const [server, line] = [this.#serverOf(id), argv.join(' ')];
     if (server === null) return { code: 127, output: 'this container has no database\n' };
     if (argv[0] === 'psql') {
       const url = URL.parse(argv[1]);
-      if (url !== null && !server.accepts(url.password)) return rejection;
+      if (url !== null && !server.accepts(url.username, url.password)) return rejection;
       return server.run(argv.filter((_, index) => argv[index - 1] === '-c').join('\n') || input);
     }
-    if (/^pg_dump |^pg_dumpall /m.test(line)) return { code: 0, output: server.dump() };
+    if (/^pg_dump |^pg_dumpall /m.test(line))
+      return { code: 0, output: server.dump({ hasUsers: line.includes('pg_dumpall') }) };
     if (input.startsWith('truncate')) return server.run(input);
     const password = environment[/PGPASSWORD="?\$(\w+)/.exec(line)?.[1] ?? 'PGPASSWORD'];
-    if (password !== undefined) return server.accepts(password) ? server.run('') : rejection;
+    if (password !== undefined)
+      return server.accepts(environment['LOGIN_USER'] ?? 'app', password) ? server.run('') : rejection;
     return { code: 127, output: 'the simulation lacks this command\n' };
   }
 

@@ -7,6 +7,11 @@ import type { Dispatch } from '../../../../src/actions/dispatch.ts';
 import { createClient } from '../../../../src/api/client.ts';
 import { derived } from '../../../../src/base/derived.ts';
 import { run } from '../../../../src/cli/run.ts';
+import { decideRestore } from '../../../../src/cluster/decide/restore.ts';
+import { pauseBackups } from '../../../../src/cluster/schedules/pause-backups.ts';
+import { applyChanges } from '../../../../src/cluster/state/apply.ts';
+import type { View } from '../../../../src/cluster/state/view.ts';
+import type { Change } from '../../../../src/model/transaction.ts';
 import { isUp } from '../../../../src/model/container.ts';
 import { nativeRoutes } from '../../../../src/server/native-routes.ts';
 import type { HttpTransport } from '../../../../src/wire/http-client.ts';
@@ -16,6 +21,8 @@ import { machinesByName } from '../../directories.ts';
 import { emptyRepository } from '../../fake-restic.ts';
 import type { Machine } from '../../machine.ts';
 import { files, hostPaths, syncedFiles } from '../../memory-files.ts';
+import { epochMs } from '../../process.ts';
+import { SharedStore } from '../../shared-store.ts';
 import { dispatchOn } from '../../releases/fake-process.ts';
 import { respond } from '../../respond.ts';
 import { disks, pathOn, WorldWithDisks } from '../disks.ts';
@@ -34,6 +41,8 @@ export class SimulatedServers implements Servers {
   readonly backupUrl = 'rest:https://backups.test';
   readonly #world: WorldWithDisks;
   readonly #hosts = new Map<string, { machine: Machine; programs: Programs; cluster: Cluster }>();
+  readonly #stores = new Map<Host, View>();
+  #machineCount = 0;
 
   static async open(seed: number): Promise<SimulatedServers> {
     emptyRepository();
@@ -47,20 +56,35 @@ export class SimulatedServers implements Servers {
 
   private constructor(seed: number) {
     this.#world = new WorldWithDisks(seed);
-    for (const [index, host] of hosts.entries()) {
-      const started = ({ id }): void => this.#hosts.get(host).programs.start(id);
-      const cluster = new Cluster(this.#world, { started, finished: () => undefined });
-      Object.assign(cluster, {
-        dir: disks.dir,
-        registry,
-        transfersOf: transfersOnDisk,
-        machineCount: index,
-      });
-      const machine = cluster.newMachine();
-      mkdirSync(pathOn(machine.name, '/'), { recursive: true });
-      this.#hosts.set(host, { machine, programs: new Programs(machine), cluster });
-      hostPaths.run(machine.binds, () => cluster.begin(machine));
+    for (const host of hosts) this.#install(host);
+  }
+
+  /** `saved`: the state of a store that the new machine restores. */
+  #install(host: Host, saved?: View): void {
+    const started = ({ id }): void => this.#hosts.get(host).programs.start(id);
+    const cluster = new Cluster(this.#world, { started, finished: () => undefined });
+    const machineCount = this.#machineCount++;
+    Object.assign(cluster, { dir: disks.dir, registry, transfersOf: transfersOnDisk, machineCount });
+    const machine = cluster.newMachine();
+    if (saved !== undefined) {
+      const view = restoredView(saved, machine, epochMs + Math.floor(this.#world.nowMs));
+      cluster.store = new SharedStore(this.#world, { view, incarnation: this.#machineCount });
     }
+    mkdirSync(pathOn(machine.name, '/'), { recursive: true });
+    this.#hosts.set(host, { machine, programs: new Programs(machine), cluster });
+    hostPaths.run(machine.binds, () => cluster.begin(machine));
+  }
+
+  async backUpStore(host: Host): Promise<void> {
+    this.#stores.set(host, this.#hosts.get(host).cluster.store.log.view());
+  }
+
+  async replace(host: Host): Promise<void> {
+    const { machine, cluster } = this.#hosts.get(host);
+    hostPaths.run(machine.binds, () => cluster.discard(machine));
+    await this.wait(1_000);
+    this.#install(host, this.#stores.get(host));
+    await this.wait(1_000);
   }
 
   dirOn: Servers['dirOn'] = (host) => pathOn(this.#hosts.get(host).machine.name, '/home');
@@ -116,6 +140,9 @@ export class SimulatedServers implements Servers {
         service: labels['com.docker.compose.service'],
         process: `${id} ${pid}`,
         files: programs.filesOf(id),
+        mounts: machine.engine.containers
+          .mounts(id)
+          .map((one) => one.target + (one.kind === 'volume' ? `=${one.volumeName}` : '')),
       }));
   };
 
@@ -163,6 +190,16 @@ export class SimulatedServers implements Servers {
     if (!signal.aborted || world.failure !== null) throw new Error(world.failure?.message ?? 'it hangs');
     return result;
   }
+}
+
+/** What `store restore` makes of a state. */
+function restoredView(saved: View, { nodeId, name }: Machine, nowMs: number): View {
+  const after = (view: View, changes: readonly Change[]): View =>
+    applyChanges(view, { revision: view.revision, timeMs: nowMs, changes }).view;
+  const own = { nodeId, hostname: name };
+  const options = { own, memberId: nodeId, addresses: new Map(), waitMs: 0, incarnation: 1, nowMs };
+  const view = after(saved, decideRestore(saved, options));
+  return after(view, pauseBackups(view, nowMs));
 }
 
 function transportTo(
