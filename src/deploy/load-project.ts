@@ -1,6 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { nearestWord } from '../base/nearest.ts';
+import { withOneDataMount } from '../model/data/added-database.ts';
 import type { Deployment } from '../model/deployment.ts';
 import { withSharedSettings } from '../model/generated-keys.ts';
 import type { Project, Service } from '../model/project.ts';
@@ -8,6 +9,7 @@ import { selectedServices } from '../graph/selection.ts';
 import { serviceHash } from '../spec/hash.ts';
 import type { Loaded } from '../spec/input.ts';
 import { load } from '../spec/load.ts';
+import { databasesIn } from '../spec/print/edit-databases.ts';
 import { parentInName } from '../model/confine/names.ts';
 import { dirVariable, hostVariable, isPreview } from '../model/git-previews.ts';
 import type { Reporting } from './events.ts';
@@ -121,8 +123,9 @@ export async function* loadProject(
     (one) => source.isOfRevision !== true || one.file === overridePath || one.fact !== undefined,
   );
   if (news.length > 0) yield { kind: 'diagnostics', ...withSources(news, reader) };
+  const hasAddedPostgres = !!source.override && databasesIn(source.override).includes('postgres');
   const inFiles = withoutServices(
-    withSharedSettings(loaded.project),
+    withSharedSettings(hasAddedPostgres ? withOneDataMount(loaded.project) : loaded.project),
     source.leftOut?.filter((one) => !named.includes(one)),
   );
   const checkoutDir = source.checkoutDir ?? source.revision?.source.checkoutDir;

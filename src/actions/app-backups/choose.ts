@@ -8,6 +8,7 @@ import { withoutReadOnlyParts, withReadOnlyParts } from '../../model/backups/rea
 import { upkeepRecords } from '../../model/backups/records.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
 import { ownPathOf } from '../../model/confine/own-paths.ts';
+import { withOneDataMount } from '../../model/data/added-database.ts';
 import { pathOf, pathsOf, projectDirOf } from '../../model/data/mount-kinds.ts';
 import {
   chooseSnapshot,
@@ -18,6 +19,7 @@ import {
   snapshotText,
 } from '../../model/data/snapshots.ts';
 import type { Service } from '../../model/project.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
@@ -85,7 +87,7 @@ export async function chooseBackup(
   if (id === undefined) warnOfLoss(command, { kind: 'application', name: from });
   warnOfDamage(command, archive);
   const savedMs = Date.parse(found.snapshot.time);
-  const read = await readManifest(archive, found.snapshot);
+  const read = withOneDatabaseMount(await readManifest(archive, found.snapshot));
   const whole = (await settle?.(read, savedMs)) ?? read;
   // Read-only paths belong to the revision. A deployer gets its copies of them, which need no permit.
   const saved =
@@ -133,6 +135,13 @@ export async function chooseBackup(
   }
   const parts = withRecipeLoads(backup, { saved, isDataOnly });
   return { backup: { ...backup, parts }, overrideChange, text, savedMs };
+}
+
+/** In a backup of 0.7.0, an added database may have a second data mount, which would make the restore fail. */
+function withOneDatabaseMount(backup: Manifest): Manifest {
+  const { deployment } = backup;
+  if (deployment.loadedFrom?.files[overridePath] === undefined) return backup;
+  return { ...backup, deployment: { ...deployment, project: withOneDataMount(deployment.project) } };
 }
 
 function warnOfDamage(command: Command, { variables }: Archive): void {

@@ -1,4 +1,5 @@
-import type { Mount, Service } from '../project.ts';
+import { isWithin } from '../../base/absolute-path.ts';
+import type { Mount, Project, Service } from '../project.ts';
 import { type DatabaseKind, databaseKinds, databaseNames } from '../revisions/override.ts';
 import { generatedNamesOf } from '../revisions/settings.ts';
 import { databaseNamed, isDataDir } from './databases.ts';
@@ -18,4 +19,22 @@ export function addedDatabaseOf(serviceName: string, spec: Service): AddedDataba
       type === 'volume' && source !== undefined && isDataDir(database, target),
   );
   return kind === undefined || mount === undefined ? null : { kind, mount };
+}
+
+/**
+ * Leaves an added PostgreSQL only its last data mount, which is that of the override file. Version 18 has moved that
+ * mount, so a compose file may have one above or below it, with which the server creates no database.
+ */
+export function withOneDataMount(project: Project): Project {
+  const name = databaseNames.postgres.service;
+  const spec = project.services[name];
+  if (spec?.volumes === undefined || addedDatabaseOf(name, spec)?.kind !== 'postgres') return project;
+  // With this variable, the files may be in any of the mounts.
+  if (spec.environment?.['PGDATA'] != null) return project;
+  const ofData = spec.volumes.filter(({ target = '' }) => isDataDir(databaseNamed('postgres'), target));
+  const own = ofData.pop()?.target ?? '';
+  const rivals = ofData.filter(({ target = '' }) => isWithin(own, target) || isWithin(target, own));
+  if (rivals.length === 0) return project;
+  const volumes = spec.volumes.filter((one) => !rivals.includes(one));
+  return { ...project, services: { ...project.services, [name]: { ...spec, volumes } } };
 }
