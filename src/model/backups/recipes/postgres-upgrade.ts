@@ -61,12 +61,7 @@ done
 echo closed
 `;
 
-const nameOmissions = `
-sql -d template1 -c "SELECT 'a dump lacks the settings of ALTER SYSTEM, so set these again: ' || string_agg(name, ', ')
-  FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' HAVING count(*) > 0" >&2
-`;
-
-export const dumpForUpgrade: string = enter + postgresDump + nameOmissions;
+export const dumpForUpgrade: string = enter + postgresDump;
 
 /**
  * Prints the number of rows, and a checksum of their numbers by table. It skips the tables of extensions, which may
