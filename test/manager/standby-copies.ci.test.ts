@@ -7,6 +7,7 @@ import { standbyStatuses } from '../../src/cluster/decide/standby/status.ts';
 import { recordsOf } from '../../src/cluster/state/records.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { createQueries } from '../../src/manager/queries.ts';
+import { copyLabels } from '../../src/model/data/data-hold.ts';
 import { standbyRecords } from '../../src/model/standby/standby.ts';
 import { fc } from '../property.ts';
 import { deployment, service } from '../cluster/world.ts';
@@ -186,6 +187,30 @@ describe('copies', () => {
     expect(nodes.calls.slice(1)).toEqual(['keep node1', 'copy node2 node1', 'copy node2 node1']);
   });
 });
+
+test.for([
+  ['their data', '', []],
+  ['nothing', 'shop_data.replaced-2026-03-01-abc123', ['keep node1']],
+])(
+  'after a restore, the copy is only kept if the former files had lost data: they have %s',
+  async ([, lost, kept]) => {
+    const { nodes, standbys, decide, store } = await setUp({ every: '1h' });
+    const [volume] = allOf(store.view(), 'volume');
+    const former = {
+      ...volume,
+      id: 'former',
+      name: 'shop_data.replaced-2026-03-01-abc123',
+      projectName: null,
+      labels: { [copyLabels.of]: 'shop_data' },
+    };
+    await standbys.restoring(['shop_data'], async () => {
+      await decide(() => [put({ ...former, createdMs: clock.nowMs() })]);
+      nodes.emptied = `shop_data ${lost}`;
+    });
+    await pass(5);
+    expect(nodes.calls.slice(1)).toEqual([...kept, 'copy node2 node1']);
+  },
+);
 
 describe('the last good copy', () => {
   const every = { every: '5s' };

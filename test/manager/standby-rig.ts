@@ -114,7 +114,10 @@ export async function setUp(
         sizes: Object.fromEntries(
           names.map((name) => [
             name,
-            { sizeBytes: name === nodes.emptied ? 0 : nodes.bytes, fileCount: nodes.fileCount },
+            {
+              sizeBytes: nodes.emptied.split(' ').includes(name) ? 0 : nodes.bytes,
+              fileCount: nodes.fileCount,
+            },
           ]),
         ),
       };

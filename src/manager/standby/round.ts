@@ -9,7 +9,7 @@ import {
   type Standby,
   standbysOf,
 } from '../../cluster/decide/standby/groups.ts';
-import { judgeCopy, type Measured } from '../../cluster/decide/standby/last-copy.ts';
+import { judgeCopy, type Measured, replacedVolumesOf } from '../../cluster/decide/standby/last-copy.ts';
 import { afterRound, requireNoRestore, standbyNode } from '../../cluster/decide/standby/rounds.ts';
 import { statusesOf } from '../../cluster/decide/standby/status.ts';
 import { putRecord, recordOf, removeRecord } from '../../cluster/state/records.ts';
@@ -157,6 +157,12 @@ async function protectCopy(
     (one) => (one.nodeId === group.nodeId ? one.name : []),
   );
   const { volumes, sizes } = await nodes.measure(group.nodeId, [...new Set(names)], signal);
+  // A restore has kept the files that the copy was made from, so these show whether data was lost before it.
+  const formerSizes = { ...sizes };
+  for (const [name, kept] of replacedVolumesOf(store.view(), standby))
+    formerSizes[name] = (await nodes.measure(group.nodeId, [kept], signal)).sizes[kept] ?? {
+      sizeBytes: 0,
+    };
   // A restore may have begun since the start of the round.
   requireNoRestore(store.view(), group);
   const latest = {
@@ -165,7 +171,7 @@ async function protectCopy(
   };
   const { emptied, toKeep } = judgeCopy(store.view(), latest, {
     volumes: [...copied, ...volumes],
-    sizes,
+    sizes: formerSizes,
   });
   if (emptied.length > 0) {
     await update(parts, volume.id, (now) => ({ ...now, emptied }));

@@ -1,9 +1,11 @@
 import { AppError } from '../../../base/app-error.ts';
+import { asideSuffix } from '../../../model/backups/records.ts';
+import { copyLabels } from '../../../model/data/data-hold.ts';
 import { type DataSize, isEmptied } from '../../../model/data/data-loss.ts';
 import { type CopiedVolume, standbyRecords } from '../../../model/standby/standby.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { putRecord } from '../../state/records.ts';
-import { get, type View } from '../../state/view.ts';
+import { allOf, get, type View } from '../../state/view.ts';
 import { findVolume } from '../locations/groups.ts';
 import { endangeredVolumes, forgottenPaths, originalsOf, type Standby, standbyNamed } from './groups.ts';
 import { orphansOf } from './rounds.ts';
@@ -45,6 +47,25 @@ export function judgeCopy(
     emptied: [],
     toKeep: copy.volumes.filter((one) => orphans.includes(one) || names.includes(one.name)),
   };
+}
+
+/** Maps the volumes of a copy that is older than a restore to the kept volumes that have their former files. */
+export function replacedVolumesOf(
+  view: View,
+  { record: { copy }, group }: Standby,
+): Map<string, string> {
+  if (copy?.isBeforeRestore !== true) return new Map();
+  const kept = allOf(view, 'volume')
+    .filter(
+      (one) => one.nodeId === group.nodeId && one.createdMs > copy.timeMs && asideSuffix.test(one.name),
+    )
+    .sort((a, b) => b.createdMs - a.createdMs);
+  // After several restores, the first kept volume has the files of the copy.
+  return new Map(
+    kept.flatMap(({ name, labels: { [copyLabels.of]: of = '' } }) =>
+      copy.volumes.some((one) => one.name === of) ? [[of, name] as const] : [],
+    ),
+  );
 }
 
 /**
