@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { failuresAfter } from '../../src/cluster/decide/failures.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
 import { withoutWhy } from '../../src/model/released-texts.ts';
@@ -44,6 +45,18 @@ describe('containers', () => {
       },
     ]);
     expect(kinds(world, { nowMs: 92_000 })).toEqual([]);
+  });
+
+  test('a stop ends a crash loop, because a restore or a reset may follow it', () => {
+    const world = deployed();
+    withTask(world, {}, { failuresMs: [world.nowMs - 2_000, world.nowMs - 1_000] });
+    expect(kinds(world)).toEqual(['critical crash-loop']);
+    const all = { projectName: 'shop', services: [], stopGraceMs: null };
+    world.decide((view) => decideStop(view, all));
+    world.settle();
+    world.decide((view) => decideStart(view, all).changes);
+    world.settle();
+    expect(kinds(world)).toEqual([]);
   });
 
   test('the wait before a restart does not count as running', () => {

@@ -64,6 +64,10 @@ export function decideReport(view: View, report: AgentReport): Change[] {
       patch<'task'>(task, {
         status: next,
         ...failures,
+        // A stop ends a series of crashes: the next start may have other files, as after a restore.
+        ...(task.desired === 'stopped' &&
+          !isDone &&
+          task.failuresMs !== undefined && { failuresMs: [] }),
         ...(isDone && !task.isDone ? { isDone, desired: 'stopped' as const } : {}),
       }),
     );
