@@ -226,7 +226,7 @@ export function groupsToHold(
 
 async function finish(
   command: Command,
-  { project, suffix, backupMs }: RestoreRecord & { readonly project: string },
+  { project, suffix, backupMs, purpose }: RestoreRecord & { readonly project: string },
   { nodeId, place, inode }: Staged,
 ): Promise<void> {
   const { context, report } = command;
@@ -234,7 +234,9 @@ async function finish(
   const node = context.node(nodeId);
   const { kept } = await ask(command, node, { kind: 'finish', place, suffix, inode });
   if (place.kind === 'volume') {
-    if (kept !== undefined) reportCopy(command, node, kept);
+    // The new server can't read the files of the former one, so they can't be put back.
+    const advice = purpose === 'upgrade' ? `To delete them: flotilla volume rm ${kept}` : undefined;
+    if (kept !== undefined) reportCopy(command, node, kept, advice);
     else
       await context.resources
         .removeVolume({ name: asideOf(place, suffix), nodeId })

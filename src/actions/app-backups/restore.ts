@@ -451,7 +451,13 @@ async function loadDump(
   const { service, load } = part.dump;
   const start = (): ReturnType<typeof context.control.start> =>
     context.control.start({ projectName: project, services: [service], isRestore: true });
-  await relay(restoring, follow(context, caller, project, 'healthy', healthyMsMax, start));
+  await relay(restoring, follow(context, caller, project, 'healthy', healthyMsMax, start)).catch(
+    async (error: unknown) => {
+      // In its first start, a server ignores the signal to stop. The undo throws its files away.
+      await context.control.stop({ projectName: project, services: [service], stopGraceMs: 0 });
+      throw error;
+    },
+  );
   const event = { kind: 'progress', id: partText(part) } as const;
   report({ ...event, status: 'working', text: 'Loading' });
   const container = replica ?? containerOf(context.queries, { project, service, nodeId });

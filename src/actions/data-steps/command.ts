@@ -208,8 +208,9 @@ export function reportCopy(
   { report }: Command,
   { hostname }: Pick<Node, 'hostname'>,
   name: string,
+  advice: string = keptAdvice(name),
 ): void {
-  const details = `on ${hostname} with the former files. ${keptAdvice(name)}`;
+  const details = `on ${hostname} with the former files. ${advice}`;
   report({ kind: 'progress', id: `Volume ${name}`, status: 'done', text: 'Kept', details });
 }
 
