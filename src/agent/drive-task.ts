@@ -68,7 +68,7 @@ export class TaskDriver {
     this.#ports = new RoutedPorts(parts, () => this.kick());
     this.#ended = new EndedRun(parts.clock, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
-    this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
+    this.#evidence = new EvidenceReader(parts.engine.containers, parts.clock, () => this.#report());
     this.#firstStart = new FirstStart(parts.engine, () => this.#report());
     this.#data = new UntouchedData(parts);
     this.#paths = new AwaitedPaths(parts);

@@ -1,4 +1,7 @@
+import type { Clock } from '../base/clock.ts';
 import type { Engine } from '../engine/engine.ts';
+import { addedDatabaseOf } from '../model/data/added-database.ts';
+import { databaseNamed } from '../model/data/databases.ts';
 import { localhostFix } from '../model/ingress/closed-port.ts';
 import { isRouted } from '../model/ingress/routes.ts';
 import type { TaskStatus } from '../model/task-object.ts';
@@ -16,6 +19,8 @@ const colourCode = /\u001b\[[\d;]*m/g;
 const lineLengthMax = 300;
 /** An update replaces a few containers at a time, but those of a new service may all fail at once. */
 const slotsMax = 10;
+/** How often the health check of a starting database is looked at. Its failures cause no event. */
+const lookMs = 5_000;
 
 /**
  * Reads the output of a container before its failure is reported, because the manager may then remove the
@@ -23,20 +28,23 @@ const slotsMax = 10;
  */
 export class EvidenceReader {
   readonly #containers: Engine['containers'];
+  readonly #clock: Clock;
   readonly #onRead: () => void;
+  #cancelLook: () => void = () => undefined;
   /** The failure whose output is being read. */
   #reading: string | null = null;
   #known: { readonly failure: string; readonly evidence: TaskEvidence } | null = null;
 
   /** `onRead`: the status can be reported now. */
-  constructor(containers: Engine['containers'], onRead: () => void) {
+  constructor(containers: Engine['containers'], clock: Clock, onRead: () => void) {
     this.#containers = containers;
+    this.#clock = clock;
     this.#onRead = onRead;
   }
 
   /** The status with the output of the last failure; null if that is still being read. */
   addTo(assigned: AssignedTask, status: TaskStatus): TaskStatus | null {
-    const failure = failureKey(assigned, status);
+    const failure = failureKey(assigned, status) ?? this.#rejectedLogin(assigned, status);
     if (failure === null || failure === this.#known?.failure) {
       // A container that keeps exiting may have been started again when it is judged.
       const { evidence } = this.#known ?? {};
@@ -48,6 +56,21 @@ export class EvidenceReader {
 
   stop(): void {
     this.#reading = null;
+    this.#cancelLook();
+  }
+
+  /** An added database that rejects the login of its health check has failed, although its start period goes on. */
+  #rejectedLogin({ task, spec }: AssignedTask, { state, health, startedMs }: TaskStatus): string | null {
+    this.#cancelLook();
+    const added = spec && addedDatabaseOf(task.serviceName, spec);
+    const login = databaseNamed(added?.kind ?? '')?.login;
+    if (login === undefined || state !== 'running') return null;
+    if (health === 'healthy' && this.#known?.evidence.health != null) this.#known = null;
+    if (health !== 'starting') return null;
+    const output = this.#containers.get(task.containerId)?.healthLog.at(-1)?.output ?? '';
+    if (login.rejection.test(output)) return `${startedMs} rejected`;
+    this.#cancelLook = this.#clock.after(lookMs, this.#onRead, true);
+    return null;
   }
 
   #read(containerId: string, failure: string): void {

@@ -25,6 +25,8 @@ import {
   stopFor,
 } from '../data-steps/command.ts';
 import { takeStep as takeVolumeStep } from '../data-steps/steps.ts';
+import { checkLogins } from '../volume-data/check-logins.ts';
+import { warnOfOtherVersion } from '../volume-data/check-version.ts';
 import { takeStep } from './copy.ts';
 import { Owners } from '../access/owners.ts';
 import { storedNameOf } from '../../engine/volume/stored-name.ts';
@@ -85,7 +87,10 @@ export async function promote(
     const service = context.queries.get('service', serviceId);
     return service?.desired === 'running' && desired !== 'stopped' && status.state !== 'exited';
   };
-  if (!isAuto) await restarted(command, tasks.filter(isWanted), revision);
+  if (isAuto) return;
+  await warnOfOtherVersion(command, tasks);
+  await restarted(command, tasks.filter(isWanted), revision);
+  await checkLogins(command, tasks.filter(isWanted));
 }
 
 /** Nothing can stop the containers of a silent node without a fence, and only the operator knows if it is off. */

@@ -1,4 +1,8 @@
-import { type ChangedAccount, changedAccountsOf } from '../../cluster/decide/harms/former-logins.ts';
+import {
+  type ChangedAccount,
+  changedAccountsOf,
+  formerPasswordFix,
+} from '../../cluster/decide/harms/former-logins.ts';
 import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
 import type { ServiceObject } from '../../model/objects.ts';
@@ -27,12 +31,14 @@ export async function checkLogins(command: Asking, tasks: readonly TaskObject[])
 
 async function checkAccount(
   { context, signal, report }: Asking,
-  { id, name, projectName }: ServiceObject,
+  service: ServiceObject,
   { family, present, former }: ChangedAccount,
 ): Promise<void> {
   const { clock, queries } = context;
   const verdictOn = async (login: Login): Promise<string> => {
-    const task = tasksOfService(queries.view(), id).find((one) => one.status.state === 'running');
+    const task = tasksOfService(queries.view(), service.id).find(
+      (one) => one.status.state === 'running',
+    );
     return task === undefined ? 'unclear' : tryLogin(context, { task, family, login }, signal);
   };
   const untilMs = clock.monotonicMs() + startMsMax;
@@ -42,18 +48,14 @@ async function checkAccount(
     verdict = await verdictOn(present);
   }
   if (verdict !== 'rejected') return;
-  for (const { login, revisionNumber, command } of former) {
-    if ((await verdictOn(login)) !== 'accepted') continue;
-    const fix =
-      command === null
-        ? 'Change the password in the database, or deploy the former one'
-        : `To use that password again: ${command} && flotilla env apply -p ${projectName}`;
+  for (const one of former) {
+    if ((await verdictOn(one.login)) !== 'accepted') continue;
     return report({
       kind: 'warning',
       code: 'CLUSTER_LOCKED_OUT',
       message:
-        `the database ${name} now rejects the password of ${present.user}, ` +
-        `because its files have the password of revision ${revisionNumber}. ${fix}`,
+        `the database ${service.name} now rejects the password of ${present.user}, because its files ` +
+        `have the password of revision ${one.revisionNumber}; ${formerPasswordFix(service, one)}`,
     });
   }
 }

@@ -2,6 +2,7 @@ import { AppError } from '../../base/app-error.ts';
 import { officialTagOf } from '../../cluster/decide/harms/other-versions.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { addedDatabaseOf } from '../../model/data/added-database.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 import type { Command } from '../data-steps/command.ts';
 import { readPostgresVersions } from '../projects/harm-facts.ts';
 
@@ -47,4 +48,31 @@ export async function checkVersion(
         ? ''
         : `; to change the image by hand instead, first stop the database: flotilla app stop ${app} ${service.name}`),
   });
+}
+
+/** Warns if the added PostgreSQL among these tasks has just got the files of another major version. */
+export async function warnOfOtherVersion(
+  { context, signal, nodeOf, report }: Command,
+  tasks: readonly TaskObject[],
+): Promise<void> {
+  for (const { id, name, projectName, spec, refs } of context.queries.all('service')) {
+    const [own] = /^\d\d/.exec(officialTagOf(spec) ?? '') ?? [];
+    const key = addedDatabaseOf(name, spec)?.mount.source ?? '';
+    const volume = context.queries.get('volume', refs.volumes[key] ?? '');
+    if (own === undefined || volume?.nodeId == null || !tasks.some((one) => one.serviceId === id))
+      continue;
+    const asked = { nodes: [nodeOf(volume.nodeId)], signal };
+    const found = await readPostgresVersions(context, { source: volume.name }, asked);
+    const [dir, version] = found[0] ?? [];
+    if (version === undefined || found.some(([, one]) => one === own)) continue;
+    const target = dir === '' ? '/var/lib/postgresql/data' : '/var/lib/postgresql';
+    report({
+      kind: 'warning',
+      code: 'CLUSTER_DATABASE_VERSION',
+      message:
+        `${name} runs PostgreSQL ${own}, which can't read these files of version ${version}. ` +
+        `Edit the output of \`flotilla override show -p ${projectName}\`: give ${name} an image of version ${version}, ` +
+        `and mount its volume at ${target}. Then run \`flotilla override set -p ${projectName} FILE\``,
+    });
+  }
 }

@@ -6,6 +6,7 @@ import { displacedFromOf } from '../../model/task-move.ts';
 import { volumeNamed } from '../decide/node-bindings.ts';
 import { standbysOf } from '../decide/standby/groups.ts';
 import { allOf, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { isLoginRejected } from './databases.ts';
 
 /* What the loss of a node has done to an application. Its problems then need no messages of their own. */
 
@@ -36,6 +37,9 @@ export function outageOf(
 ): Outage | undefined {
   const isOfCopy = ofCopies.includes(kind);
   if (projectName === null || !(isOfCopy || ofContainers.includes(kind))) return undefined;
+  // A copy that has taken over may have an earlier password, which the node's return doesn't mend.
+  const tasks = servicesOfProject(view, projectName).flatMap((one) => tasksOfService(view, one.id));
+  if (!isOfCopy && tasks.some((task) => isLoginRejected(view, task))) return undefined;
   return outagesOf(view, projectName, isOfCopy).find(({ beganMs, endedMs }) => {
     // No copy can be made for as long as one of its nodes is down.
     const lastMs = endedMs ?? (isOfCopy ? Infinity : beganMs);

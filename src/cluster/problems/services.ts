@@ -24,6 +24,7 @@ import {
   type View,
 } from '../state/view.ts';
 import { apartMsMax } from './causes.ts';
+import { databaseFix, isLoginRejected } from './databases.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId, reconnectAdvice, witnessOf } from './nodes.ts';
 import { lastFailureOf, releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
@@ -79,10 +80,12 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   );
   const failing = slotCount(tasks.filter((_, index) => failures[index] !== null));
   const name = tasks[0]?.containerName ?? service.name;
+  const isOfFiles =
+    ['unhealthy', 'crash-loop', 'exited'].includes(first.kind) && first.isOfMemory !== true;
   const {
     lostNode: _node,
     isOfMemory: _memory,
-    ownFix = resetFix(service, tasks, first),
+    ownFix = isOfFiles ? databaseFix(view, service) : undefined,
     ...failure
   } = first;
   return {
@@ -98,21 +101,6 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
       ownFix === undefined &&
       asEffectOfRelease(view, service, first)),
   };
-}
-
-/** Offers a new volume to an added database that fails on the files of its first start. */
-function resetFix(
-  { projectName }: ServiceObject,
-  tasks: readonly TaskObject[],
-  failure: Failure,
-): string | undefined {
-  const isOfFiles =
-    ['unhealthy', 'crash-loop', 'exited'].includes(failure.kind) && failure.isOfMemory !== true;
-  if (!isOfFiles || !tasks.some((one) => one.status.isFirstStartOpen === true)) return undefined;
-  return (
-    'this new database has never been healthy, so its first start may have been cut short; ' +
-    `to set its files aside and begin again: flotilla database reset -p ${projectName}`
-  );
 }
 
 /** Counts the slots of these tasks, so that a container and its waiting successor count as one. */
@@ -266,7 +254,8 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       sinceMs: finishedMs ?? updatedMs,
       isOfMemory: status.oomKilled,
     };
-  if (state !== 'running' || health !== 'unhealthy') return recentKillOf(task, nowMs);
+  const isFailing = health === 'unhealthy' || isLoginRejected(view, task);
+  if (state !== 'running' || !isFailing) return recentKillOf(task, nowMs);
   return {
     kind: 'unhealthy',
     title: 'Unhealthy',

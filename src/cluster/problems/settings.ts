@@ -1,12 +1,14 @@
+import { addedDatabaseOf } from '../../model/data/added-database.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import { overrideRecords } from '../../model/revisions/override.ts';
-import { hasOverride, whyNotIn } from '../../model/revisions/settings.ts';
+import { generatedNamesOf, hasOverride, whyNotIn } from '../../model/revisions/settings.ts';
 import { variableRecords } from '../../model/revisions/variables.ts';
+import { passwordGuide } from '../decide/harms/former-logins.ts';
 import { presentRevision } from '../decide/revisions.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
 import { sourceOfRevision } from '../decide/revisions/kept-source.ts';
 import { recordOf } from '../state/records.ts';
-import { revisionsOfProject } from '../state/view.ts';
+import { revisionsOfProject, servicesOfProject } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 
 /** Applications whose running revision lacks a stored variable, or the stored override file. */
@@ -23,14 +25,22 @@ export function* unappliedSettings({ view }: Facts): Iterable<Finding> {
     if (running === null || source === null) continue;
     const lacksOverride = override !== undefined && !hasOverride(source, override);
     // Viewers read this, so it names no variable.
-    const lacksVariables = Object.entries(variables ?? {}).some(
-      ([key, one]) => whyNotIn(source, key, one) === 'changed',
+    const changed = Object.entries(variables ?? {}).flatMap(([key, one]) =>
+      whyNotIn(source, key, one) === 'changed' ? key : [],
     );
     const lacking = [
       ...(lacksOverride ? ['the stored override file'] : []),
-      ...(lacksVariables ? ['the stored values of some variables'] : []),
+      ...(changed.length > 0 ? ['the stored values of some variables'] : []),
     ];
     if (lacking.length === 0) continue;
+    const isOfPassword = servicesOfProject(view, name).some(
+      (one) =>
+        ['postgres', 'mariadb'].includes(addedDatabaseOf(one.name, one.spec)?.kind ?? '') &&
+        generatedNamesOf(one.spec).some((key) => changed.includes(key)),
+    );
+    const first = isOfPassword
+      ? `first give the database its new password (${passwordGuide}); then, `
+      : '';
     yield {
       kind: 'settings-not-applied',
       severity: 'warning',
@@ -40,7 +50,7 @@ export function* unappliedSettings({ view }: Facts): Iterable<Finding> {
       subject: { type: 'application', name },
       projectName: name,
       cause: `revision ${running.number} runs without ${lacking.join(' and ')}`,
-      fix: `to deploy it with the stored settings: \`flotilla env apply ${name}\``,
+      fix: `${first}to deploy it with the stored settings: \`flotilla env apply ${name}\``,
     };
   }
 }

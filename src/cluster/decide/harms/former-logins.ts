@@ -19,6 +19,18 @@ export type ChangedAccount = {
   }[];
 };
 
+export const passwordGuide = 'see "Change the password" in docs/guide/databases.md';
+
+/** Says how an application gets the password back that the files of its database have. */
+export function formerPasswordFix(
+  { projectName }: ServiceObject,
+  { command }: ChangedAccount['former'][number],
+): string {
+  return command === null
+    ? 'change the password in the database, or deploy the former one'
+    : `use that password again: ${command} && flotilla env apply -p ${projectName}`;
+}
+
 /** Lists the accounts of a service whose passwords differ between its present version and the kept revisions. */
 export function changedAccountsOf(view: View, service: ServiceObject): ChangedAccount[] {
   const database = databaseOf(factsOf(view, service));

@@ -1,8 +1,15 @@
 import { undoAction } from '../revisions/code-and-settings.ts';
 import { advice, type Fix } from '../../../model/problems/fix.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { ObjectError } from '../../../model/task-object.ts';
-import { get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import {
+  get,
+  revisionsOfProject,
+  servicesOfProject,
+  tasksOfService,
+  type View,
+} from '../../state/view.ts';
 import { projectGraph, tasksInReach } from '../facts.ts';
 import { type GoalVerdict, judgeGoal } from '../goals.ts';
 import { isMigrating } from './one-offs.ts';
@@ -63,6 +70,10 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
   const logs = `flotilla logs -p ${projectName}`;
   // The logs of replaced containers go back many versions.
   const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
+  const [reset] = servicesOfProject(view, projectName).flatMap((one) =>
+    one.name === serviceName ? (resetAdvice(view, one) ?? []) : [],
+  );
+  if (reset !== undefined) return advice`${reset}; to see more output: ${logs} ${which}`;
   if (restores !== undefined && Object.keys(held).length === 0)
     return advice`remove the cause, and roll back again: ${rollBack(projectName, restores)}`;
   if (returnedTo === null || wasDownBefore === true)
@@ -75,6 +86,15 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
   }
   const undo = undoAction(view, projectName, returnedTo);
   return advice`deploy a correction; or, if the previous version can read the data: ${undo}`;
+}
+
+/** Offers a new volume to an added database that has never been healthy; undefined for any other service. */
+export function resetAdvice(view: View, { id, projectName }: ServiceObject): string | undefined {
+  if (!tasksOfService(view, id).some((one) => one.status.isFirstStartOpen === true)) return undefined;
+  return (
+    'this new database has never been healthy, so its first start may have been cut short; ' +
+    `to set its files aside and begin again: flotilla database reset -p ${projectName}`
+  );
 }
 
 export function releaseOf(view: View, projectName: string): Release | undefined {
