@@ -132,6 +132,8 @@ async function removeAll({ ok, send }: DockerClient, kind: Kind): Promise<void> 
     if (kind === 'swarm')
       for (const path of ['services', 'secrets', 'configs'])
         found.push(...(await removeEach(path, await idsOf(`/${path}`))));
+    // A task keeps its port in host mode for a while after its service has gone.
+    if (kind === 'swarm') found.push(...(await idsOf('/tasks')));
     found.push(
       ...(await removeEach('containers', await idsOf('/containers/json?all=1'), '?force=1&v=1')),
     );
