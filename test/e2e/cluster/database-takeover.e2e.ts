@@ -47,7 +47,7 @@ beforeAll(async () => {
   await ok('deploy --with postgres');
   await sql('create table orders as select 7');
   await ok('volume standby --every 1h --max-pause 10s');
-  await expect.poll(copiedAt, patiently).toMatch(/^\d{4}-/);
+  await vi.waitFor(async () => expect(await copiedAt()).toMatch(/^\d{4}-/), patiently);
 }, 400_000);
 afterAll(() => lab.close());
 
