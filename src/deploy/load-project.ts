@@ -1,3 +1,4 @@
+import { keyWords } from '../base/key-words.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { nearestWord } from '../base/nearest.ts';
@@ -242,7 +243,7 @@ function programsIn({ project, locate }: Loaded): Diagnostic[] {
   return paths.map((path) => ({
     severity: 'error',
     code: 'DAEMON_NOT_PERMITTED',
-    message: `${path.join('.')}: the daemon runs no programs on the host for a deployer`,
+    message: `${keyWords(path)}: the daemon runs no programs on the host for a deployer`,
     hint: 'remove the key, or deploy with flotilla compose up',
     line: 0,
     column: 0,

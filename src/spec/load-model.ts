@@ -1,3 +1,4 @@
+import { keyWords } from '../base/key-words.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { checkValues } from './consistency/checks.ts';
 import { applyExtends } from './extends/apply-extends.ts';
@@ -221,7 +222,7 @@ function checked(
     { container, key, path },
     {
       code: 'SPEC_WRONG_TYPE',
-      message: `${path}: this is read as a date`,
+      message: `${keyWords(path)}: this is read as a date`,
       hint: 'put quotes around it',
     },
   );

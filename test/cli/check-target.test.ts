@@ -60,7 +60,7 @@ test('lists what a laptop does not support, with position, code, reason and hint
     |     ^^^^^^^^^
   hint: remove the key
 
-compose.yaml:7:13: ${refused('ports[0].protocol')} sctp: protocols are tcp and udp
+compose.yaml:7:13: ${refused('protocol in ports')} sctp: protocols are tcp and udp
   5 |     cpu_count: 2
   6 |     cpuset: "0"
 > 7 |     ports: ["80:80/sctp"]
@@ -157,12 +157,14 @@ networks:
   );
   expect(out.match(/(?<=CLUSTER_KEY_\w+: ).*/g)).toEqual([
     expect.stringMatching(
-      /extra_hosts\[0\] makes the service prefer its application's home: host-gateway/,
+      /an item in extra_hosts makes the service prefer its application's home: host-gateway/,
     ),
-    expect.stringMatching(/volumes\[0\].* prefer .*: the socket lists the containers of one node/),
-    expect.stringMatching(/volumes\[1\].* prefer .*: each node has its own \/run\/shop/),
     expect.stringMatching(
-      /volumes\[3\].* ties the service to a node: it runs where its data in \/srv\/db is/,
+      /an item in volumes .* prefer .*: the socket lists the containers of one node/,
+    ),
+    expect.stringMatching(/an item in volumes .* prefer .*: each node has its own \/run\/shop/),
+    expect.stringMatching(
+      /an item in volumes ties the service to a node: it runs where its data in \/srv\/db is/,
     ),
     'network default: driver_opts.com.docker.network.bridge.name is ignored: networks are routed and have no bridge',
   ]);

@@ -122,14 +122,14 @@ describe('verdicts', () => {
     );
     expect(error).toBe('');
     const rows = Array.from(
-      stderr.matchAll(/^(\S+:\d+):\d+: warning CLI_NOT_CONVERTED: (\S+):/gm),
+      stderr.matchAll(/^(\S+:\d+):\d+: warning CLI_NOT_CONVERTED: ([^:]+):/gm),
       (one) => `${one[1]} ${one[2]}`,
     );
     expect(rows).toEqual([
-      'compose.override.yaml:3 services.a.ulimits',
-      'compose.override.yaml:7 jobs.j.cpuset',
-      'compose.yaml:5 services.a.user',
-      'compose.yaml:9 secrets.s.external',
+      'compose.override.yaml:3 ulimits of service a',
+      'compose.override.yaml:7 cpuset of job j',
+      'compose.yaml:5 user of service a',
+      'compose.yaml:9 external of secret s',
     ]);
   });
 });
@@ -168,7 +168,7 @@ describe('objects', () => {
 
   test('a valid name is kept, and one that would collide with it is changed and listed', () => {
     expect(all.get('Deployment', 'my-web').spec.template.spec.containers[0].command).toBeUndefined();
-    expect(all.stderr).toContain(`services.my_web: it is named ${web.metadata.name} in Kubernetes`);
+    expect(all.stderr).toContain(`service my_web: it is named ${web.metadata.name} in Kubernetes`);
     expect(all.get('Service', 'www').spec.selector).toEqual(web.spec.selector.matchLabels);
   });
 

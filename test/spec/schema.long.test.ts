@@ -80,17 +80,17 @@ describe('the messages of schema errors', () => {
     [
       'text for a list',
       { services: { web: { ports: '8080:80' } } },
-      'services.web.ports must be a list of ports, not the string "8080:80" | begin each item with a dash:\nports:\n  - "8080:80"',
+      'ports of service web must be a list of ports, not the string "8080:80" | begin each item with a dash:\nports:\n  - "8080:80"',
     ],
     [
       'a misspelt key',
       { services: { web: { imgae: 'x' } } },
-      '`imgae` is not a known key in services.web | did you mean `image`?',
+      '`imgae` is not a known key in service web | did you mean `image`?',
     ],
     [
       'a hyphen instead of an underscore',
       { services: { web: { 'depends-on': [] } } },
-      '`depends-on` is not a known key in services.web | did you mean `depends_on`?',
+      '`depends-on` is not a known key in service web | did you mean `depends_on`?',
     ],
     [
       'a service without indent',
@@ -100,57 +100,57 @@ describe('the messages of schema errors', () => {
     [
       'an empty service',
       { services: { web: null } },
-      'services.web is empty; it must be a mapping of settings | indent the settings of `web` below its name, or give it an image:\nweb:\n  image: nginx',
+      'service web is empty; it must be a mapping of settings | indent the settings of `web` below its name, or give it an image:\nweb:\n  image: nginx',
     ],
     [
       'a port with a space',
       { services: { web: { ports: [{ '8080': 80 }] } } },
-      '`8080` is not a known key in services.web.ports[0] | known keys are name, mode, host_ip, target, published, protocol and app_protocol; custom keys begin with `x-`',
+      '`8080` is not a known key in an item in ports of service web | known keys are name, mode, host_ip, target, published, protocol and app_protocol; custom keys begin with `x-`',
     ],
     [
       'a pair in a list',
       { services: { web: { environment: [{ A: 'b' }] } } },
-      'services.web.environment[0] must be a string, not a mapping | write `- A=b`, or drop the dashes and keep `A: b`',
+      'an item in environment of service web must be a string, not a mapping | write `- A=b`, or drop the dashes and keep `A: b`',
     ],
     [
       'a number for text',
       { services: { web: { image: 5 } } },
-      'services.web.image must be an image name, not 5 | put it in quotes: "5"',
+      'image of service web must be an image name, not 5 | put it in quotes: "5"',
     ],
     [
       'a number for a duration',
       { services: { web: { stop_grace_period: 5 } } },
-      'services.web.stop_grace_period must be a duration, not 5 | add a unit: 5s or 5m',
+      'stop_grace_period of service web must be a duration, not 5 | add a unit: 5s or 5m',
     ],
     [
       'a dash without a space',
       { services: { web: { ports: '-80:80' } } },
-      'services.web.ports must be a list of ports, not the string "-80:80" | put a space after the dash:\nports:\n  - "80:80"',
+      'ports of service web must be a list of ports, not the string "-80:80" | put a space after the dash:\nports:\n  - "80:80"',
     ],
     [
       'a key one level too high',
       { services: { web: { replicas: 3 } } },
-      '`replicas` is not a known key in services.web | `replicas` belongs under `deploy:`',
+      '`replicas` is not a known key in service web | `replicas` belongs under `deploy:`',
     ],
     [
       'a wrong condition',
       { services: { web: { depends_on: { db: { condition: 'healthy' } } } } },
-      'services.web.depends_on.db.condition must be `service_started`, `service_healthy` or `service_completed_successfully`, not the string "healthy" | did you mean `service_healthy`?',
+      'depends_on.db.condition of service web must be `service_started`, `service_healthy` or `service_completed_successfully`, not the string "healthy" | did you mean `service_healthy`?',
     ],
     [
       'a missing key',
       { services: { web: { volumes: [{ source: 'a' }] } } },
-      'services.web.volumes[0] must have the key `type` | add `type:`: bind, volume, tmpfs, cluster, npipe or image',
+      'an item in volumes of service web must have the key `type` | add `type:`: bind, volume, tmpfs, cluster, npipe or image',
     ],
     [
       'a number out of range',
       { services: { web: { oom_score_adj: 2000 } } },
-      'services.web.oom_score_adj must be from -1000 to 1000, not 2000',
+      'oom_score_adj of service web must be from -1000 to 1000, not 2000',
     ],
     [
       'an item twice',
       { services: { web: { ports: ['80', '81', '80'] } } },
-      'services.web.ports[2] repeats services.web.ports[0]: the string "80" | remove one of them',
+      'ports of service web has an item twice: the string "80" | remove one of them',
     ],
     [
       'a bad name',

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { join, resolve } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
@@ -46,7 +47,7 @@ export async function convert(context: CliContext, flags: ComposeFlags, output: 
     ...converted.gaps.map(({ path, reason }): Diagnostic => {
       const isJob = path[0] === 'services' && project.services[path[1] ?? '']?.triggers !== undefined;
       const shown = pathText(isJob ? ['jobs', ...path.slice(1)] : path);
-      const message = `${shown}: ${reason}`;
+      const message = `${keyWords(shown)}: ${reason}`;
       return {
         ...warning,
         code: 'CLI_NOT_CONVERTED',

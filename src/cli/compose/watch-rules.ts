@@ -68,7 +68,7 @@ function patternsOf(service: string, patterns: readonly string[]): IgnoreRules {
   if (rules.ok) return rules.value;
   throw new AppError({
     code: 'SPEC_BAD_VALUE',
-    message: `services.${service}.develop.watch: ${rules.message}`,
+    message: `develop.watch of service ${service}: ${rules.message}`,
   });
 }
 

@@ -1,3 +1,4 @@
+import { innerKeyWords, keyWords } from '../../base/key-words.ts';
 import { configKeysOf, secretKeysOf } from '../ingress/routes.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Project, Service } from '../project.ts';
@@ -72,8 +73,8 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
           code: 'CLUSTER_KEY_BOUND',
           message:
             verdict.isPreference === true
-              ? `${nameOf(path)} makes the service prefer its application's home: ${verdict.reason}`
-              : `${nameOf(path)} ties the service to a node: ${verdict.reason}`,
+              ? `${nameOf(path.slice(0, 4))} makes the service prefer its application's home: ${verdict.reason}`
+              : `${nameOf(path.slice(0, 4))} ties the service to a node: ${verdict.reason}`,
         };
       case 'ignored':
         return {
@@ -95,12 +96,9 @@ export function pathText(path: readonly (string | number)[]): string {
   );
 }
 
-/** `service web: ports[0].protocol`. */
+/** `service web: protocol in ports`. */
 function nameOf(path: readonly (string | number)[]): string {
-  const [section, name, ...rest] = path;
-  if (name === undefined) return pathText(path);
-  const what = `${String(section).replace(/s$/, '')} ${name}`;
-  return rest.length === 0 ? what : `${what}: ${pathText(rest)}`;
+  return keyWords(path.slice(0, 2)) + (path.length > 2 ? `: ${innerKeyWords(path.slice(2))}` : '');
 }
 
 /** What the table says about a key and the keys below it. */

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import type { Report } from '../report.ts';
 import { ruleTree, walkRules } from '../rule-tree.ts';
 import { isIpAddress } from '../short/port.ts';
@@ -28,7 +29,7 @@ export function checkValues(model: Dict, report: Report): void {
     if (problem !== undefined)
       report.errorAt(place, {
         code: 'SPEC_CONFLICT',
-        message: `${place.path}: ${problem.message}`,
+        message: `${keyWords(place.path)}: ${problem.message}`,
         hint: problem.hint,
       });
   });

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import { canonicalBytes } from '../../base/units.ts';
 import { parseBoolean } from '../short/boolean.ts';
@@ -413,7 +414,7 @@ function pathOf(place: Place): string {
 
 function refuse(place: Place, message: string): undefined {
   const path = pathOf(place);
-  place.report({ container: place.container, key: place.key, path }, `${path}: ${message}`);
+  place.report({ container: place.container, key: place.key, path }, `${keyWords(path)}: ${message}`);
   return undefined;
 }
 

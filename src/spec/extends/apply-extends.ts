@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { limits } from '../../base/limits.ts';
 import { mergeService } from '../merge/merge.ts';
 import { folderOf, relativePath } from '../paths/posix.ts';
@@ -107,14 +108,14 @@ function referenceOf(
       { container: value, key: 'file', path: `${location.path}.file` },
       {
         code: 'SPEC_WRONG_TYPE',
-        message: `${location.path}.file: a path is expected, not ${kindOf(file)}`,
+        message: `${keyWords(`${location.path}.file`)}: a path is expected, not ${kindOf(file)}`,
       },
     );
     return undefined;
   }
   scope.session.report.errorAt(location, {
     code: 'SPEC_WRONG_TYPE',
-    message: `${location.path}: the key \`service\` is missing`,
+    message: `${keyWords(location.path)}: the key \`service\` is missing`,
     hint: 'write `extends: {service: name}`',
   });
   return undefined;

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { limits } from '../../base/limits.ts';
 import { isEqual } from '../../base/record.ts';
 import { mergeResource } from '../merge/merge.ts';
@@ -91,7 +92,7 @@ function entriesOf({ session: { report } }: Scope, model: Dict): Entry[] {
     if (!isDict(item) || paths === undefined || envFiles === undefined || typeof folder !== 'string') {
       report.errorAt(at, {
         code: 'SPEC_WRONG_TYPE',
-        message: `${at.path}: a path or a mapping of path, project_directory and env_file is expected`,
+        message: `${keyWords(at.path)}: a path or a mapping of path, project_directory and env_file is expected`,
       });
       return [];
     }
@@ -99,7 +100,10 @@ function entriesOf({ session: { report } }: Scope, model: Dict): Entry[] {
       if (!['path', 'project_directory', 'env_file'].includes(key))
         report.warnAt(
           { container: item, key, part: 'key', path: `${at.path}.${key}` },
-          { code: 'SPEC_UNKNOWN_KEY', message: `${at.path} has no key \`${key}\`: it is ignored` },
+          {
+            code: 'SPEC_UNKNOWN_KEY',
+            message: `${keyWords(at.path)} has no key \`${key}\`: it is ignored`,
+          },
         );
     return paths.length === 0 ? [] : [{ paths, projectDirectory: folder, envFiles, index, list: value }];
   });
@@ -117,7 +121,7 @@ function projectOf(
     if (isRemoteResource(path)) {
       session.report.errorAt(at, {
         code: 'SPEC_REMOTE_UNSUPPORTED',
-        message: `${at.path}: the file is not on this host: ${path}`,
+        message: `${keyWords(at.path)}: the file is not on this host: ${path}`,
         hint: 'download it first, and include the local file',
       });
       return undefined;
@@ -130,7 +134,7 @@ function projectOf(
         code === 'SPEC_FILE_NOT_FOUND'
           ? 'paths in `include` are relative to the file that contains them'
           : undefined;
-      session.report.errorAt(at, { code, message: `${at.path}: ${file} ${reason}`, hint });
+      session.report.errorAt(at, { code, message: `${keyWords(at.path)}: ${file} ${reason}`, hint });
       return undefined;
     }
     files.push(file);
@@ -188,7 +192,7 @@ function environmentOf(scope: Scope, entry: Entry, base: string): ReadonlyMap<st
       const { code, reason } = whyUnread(provided);
       // A missing .env is fine; an unreadable one is an error.
       if (entry.envFiles.length > 0 || code !== 'SPEC_FILE_NOT_FOUND')
-        session.report.errorAt(at, { code, message: `${at.path}: ${file} ${reason}` });
+        session.report.errorAt(at, { code, message: `${keyWords(at.path)}: ${file} ${reason}` });
       continue;
     }
     const read = parseDotenv(textOfFile(provided.content), {

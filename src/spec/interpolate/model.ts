@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import type { Report } from '../report.ts';
 import { countText } from '../session.ts';
 import { ruleTree, step } from '../rule-tree.ts';
@@ -195,7 +196,7 @@ function castText(
   const refuse = (message: string, hint: string): Value => {
     report.errorAt(
       { container, key, path: path.join('.') },
-      { code: 'SPEC_WRONG_TYPE', message: `${path.join('.')}: ${message}`, hint },
+      { code: 'SPEC_WRONG_TYPE', message: `${keyWords(path)}: ${message}`, hint },
     );
     return text;
   };

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { compareText } from '../../base/compare-text.ts';
 import type { Report } from '../report.ts';
 import { descend, ruleTree, step } from '../rule-tree.ts';
@@ -115,7 +116,7 @@ function mismatch({ base, over, path, report }: Sides): Value {
   const position = isDict(over) || isList(over) ? report.origins.startOf(over) : undefined;
   report.error({
     code: 'SPEC_MERGE_KIND',
-    message: `${path.join('.')} is ${kindOf(base)} in an earlier file and ${kindOf(over)} in a later one`,
+    message: `${keyWords(path)} is ${kindOf(base)} in an earlier file and ${kindOf(over)} in a later one`,
     hint: 'use the same form in both files, or `!override`',
     ...position,
     path: path.join('.'),

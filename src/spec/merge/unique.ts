@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { exampleHint } from '../schema/example.ts';
 import type { Report } from '../report.ts';
 import { hasRules, ruleTree, step } from '../rule-tree.ts';
@@ -101,11 +102,13 @@ function byName(entry: Value): Identity {
 function byVolumeTarget(entry: Value, path: string): Identity {
   if (isDict(entry)) {
     const target = entry['target'];
-    return typeof target === 'string' ? { id: target } : { problem: `${path}: the mount has no target` };
+    return typeof target === 'string'
+      ? { id: target }
+      : { problem: `${keyWords(path)}: the mount has no target` };
   }
   if (typeof entry !== 'string') return { id: '' };
   const volume = parseVolumeShort(entry);
-  return volume.ok ? { id: volume.value.target } : { problem: `${path}: ${volume.message}` };
+  return volume.ok ? { id: volume.value.target } : { problem: `${keyWords(path)}: ${volume.message}` };
 }
 
 function byDeviceTarget(entry: Value, path: string): Identity {
@@ -113,7 +116,7 @@ function byDeviceTarget(entry: Value, path: string): Identity {
     const target = entry['target'];
     return typeof target === 'string'
       ? { id: target }
-      : { problem: `${path}: the device has no target` };
+      : { problem: `${keyWords(path)}: the device has no target` };
   }
   if (typeof entry !== 'string') return { id: '' };
   const parts = entry.split(':');
@@ -123,7 +126,7 @@ function byDeviceTarget(entry: Value, path: string): Identity {
 function byNumber(entry: Value, path: string): Identity {
   if (typeof entry === 'string') return { id: entry };
   if (typeof entry === 'number' && Number.isInteger(entry)) return { id: String(entry) };
-  return { problem: `${path}: ${textOf(entry)} is not a port` };
+  return { problem: `${keyWords(path)}: ${textOf(entry)} is not a port` };
 }
 
 function byMountTarget(entry: Value, folder: string): Identity {
@@ -140,7 +143,7 @@ function byMountTarget(entry: Value, folder: string): Identity {
 function byPort(entry: Value, path: string): Identity {
   if (typeof entry === 'string') return { id: entry };
   if (!isDict(entry)) return { id: typeof entry === 'number' ? String(entry) : '' };
-  if (!('target' in entry)) return { problem: `${path}: the port has no target` };
+  if (!('target' in entry)) return { problem: `${keyWords(path)}: the port has no target` };
   // NOTE: like in the reference implementation, numbers and strings differ: `published: 80` does not replace
   // `published: "80"`.
   const typed = (value: Value | undefined): string => `${typeof value}:${textOf(value ?? null)}`;
@@ -154,5 +157,5 @@ function byPath(entry: Value, path: string): Identity {
   if (!isDict(entry)) return { id: '' };
   return typeof entry['path'] === 'string'
     ? { id: entry['path'] }
-    : { problem: `${path}: the env file has no path` };
+    : { problem: `${keyWords(path)}: the env file has no path` };
 }

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import type { Report } from '../report.ts';
 import { replaceAt, type RulePlace, ruleTree, walkRules } from '../rule-tree.ts';
 import { isDict } from '../source/values.ts';
@@ -67,7 +68,7 @@ function mountPath(value: Value, context: Resolve, place: Parameters<PathRule>[2
   if (!('source' in value)) {
     context.report.errorAt(place, {
       code: 'SPEC_BAD_VALUE',
-      message: `${place.path}: a bind mount needs a source`,
+      message: `${keyWords(place.path)}: a bind mount needs a source`,
       hint: 'add `source:` with a path on the host',
     });
     return value;

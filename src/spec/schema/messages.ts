@@ -1,3 +1,5 @@
+import { keyWords } from '../../base/key-words.ts';
+import { pathText } from '../../model/support/check.ts';
 import { nearestWord } from '../../base/nearest.ts';
 import { isRecord } from '../../base/record.ts';
 import { resolveSchema, schemaOfKey, typesOf } from './schema.ts';
@@ -21,18 +23,10 @@ const typeWords: Readonly<Record<JsonType, string>> = {
   object: 'a mapping',
 };
 
-/** `services.web.ports[0]`; for the empty path, the whole file. */
-export function pathText(path: ModelPath): string {
-  if (path.length === 0) return 'the file';
-  return path
-    .map((step, index) => (typeof step === 'number' ? `[${step}]` : index === 0 ? step : `.${step}`))
-    .join('');
-}
-
 export function wrongType({ schema, value, path }: Finding): SchemaError {
   const wanted =
     schema.title ?? listOfWords([...new Set(typesOf(schema))].map((type) => typeWords[type]));
-  const where = pathText(path);
+  const where = keyWords(path);
   const message =
     value === null
       ? `${where} is empty; it must be ${wanted}`
@@ -63,7 +57,7 @@ export function badText({ schema, value, path }: Finding): SchemaError {
     on: 'value',
     keyword: schema.enum === undefined ? 'pattern' : 'enum',
     code: 'SPEC_BAD_VALUE',
-    message: `${pathText(path)} must be ${wanted}, not ${valueWords(text)}`,
+    message: `${keyWords(path)} must be ${wanted}, not ${valueWords(text)}`,
     ...withHint(hint),
   };
 }
@@ -83,26 +77,17 @@ export function badNumber({ schema, value, path }: Finding): SchemaError {
     on: 'value',
     keyword,
     code: 'SPEC_BAD_VALUE',
-    message: `${pathText(path)} must be ${range}, not ${String(value)}`,
+    message: `${keyWords(path)} must be ${range}, not ${String(value)}`,
   };
 }
 
-export function duplicateItem({
-  value,
-  path,
-  first,
-}: {
-  readonly value: unknown;
-  readonly path: ModelPath;
-  readonly first: number;
-}): SchemaError {
-  const list = path.slice(0, -1);
+export function duplicateItem({ value, path }: Omit<Finding, 'schema'>): SchemaError {
   return {
     path,
     on: 'value',
     keyword: 'uniqueItems',
     code: 'SPEC_DUPLICATE_ITEM',
-    message: `${pathText(path)} repeats ${pathText([...list, first])}: ${valueWords(value)}`,
+    message: `${keyWords(path.slice(0, -1))} has an item twice: ${valueWords(value)}`,
     hint: 'remove one of them',
   };
 }
@@ -116,7 +101,7 @@ export function missingKey({ schema, root, key, path }: KeyFinding): SchemaError
     on: 'value',
     keyword: 'required',
     code: 'SPEC_MISSING_KEY',
-    message: `${pathText(path)} must have the key \`${key}\``,
+    message: `${keyWords(path)} must have the key \`${key}\``,
     hint: `add \`${key}:\`${choices === '' && words?.title !== undefined ? ` with ${words.title}` : choices}`,
   };
 }
@@ -128,7 +113,7 @@ export function unknownKey(finding: KeyFinding & { readonly value: unknown }): S
     pattern.startsWith('^[a-z'),
   );
   if (schema.properties === undefined && names !== undefined) {
-    const message = `\`${key}\` is not a valid name in ${pathText(path)}`;
+    const message = `\`${key}\` is not a valid name in ${keyWords(path)}`;
     const hint = 'use letters, digits, `.`, `_` and `-`';
     return {
       path: at,
@@ -139,7 +124,7 @@ export function unknownKey(finding: KeyFinding & { readonly value: unknown }): S
       hint,
     };
   }
-  const where = path.length === 0 ? 'at the top level' : `in ${pathText(path)}`;
+  const where = path.length === 0 ? 'at the top level' : `in ${keyWords(path)}`;
   return {
     path: at,
     on: 'key',

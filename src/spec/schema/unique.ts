@@ -6,16 +6,13 @@ export function hasOnlyUnique(items: readonly unknown[]): boolean {
   return duplicateOf(items) === undefined;
 }
 
-/** The first item that equals an earlier one, and the index of that one. */
-export function duplicateOf(
-  items: readonly unknown[],
-): { readonly index: number; readonly first: number } | undefined {
-  const seen = new Map<string, number>();
+/** The index of the first item that equals an earlier one. */
+export function duplicateOf(items: readonly unknown[]): number | undefined {
+  const seen = new Set<string>();
   for (const [index, item] of items.entries()) {
     const text = canonicalText(item);
-    const first = seen.get(text);
-    if (first !== undefined) return { index, first };
-    seen.set(text, index);
+    if (seen.has(text)) return index;
+    seen.add(text);
   }
   return undefined;
 }

@@ -98,9 +98,8 @@ function explainList(
   if (duplicate !== undefined)
     errors.push(
       duplicateItem({
-        value: items[duplicate.index],
-        path: [...path, duplicate.index],
-        first: duplicate.first,
+        value: items[duplicate],
+        path: [...path, duplicate],
       }),
     );
 }

@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { isAlias, isMap, isScalar, isSeq } from 'yaml';
 import type { Alias, Document, Node, Scalar, YAMLMap, YAMLSeq } from 'yaml';
 import { limits } from '../../base/limits.ts';
@@ -262,7 +263,7 @@ function keyOf(build: Build, key: unknown, fail: Fail): string | undefined {
   const where =
     build.path.length === 0
       ? 'at top level'
-      : `in ${build.path.join('.').replace(/\.(\d+)(?=\.|$)/g, '[$1]')}`;
+      : `in ${keyWords(build.path.map((one) => (/^\d+$/.test(one) ? Number(one) : one)))}`;
   const shown = isScalar(key) ? String(key.source ?? key.value) : 'a mapping or list';
   build.report.error({
     code: 'SPEC_KEY_NOT_TEXT',

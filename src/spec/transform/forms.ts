@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { exampleHint } from '../schema/example.ts';
 import { limits } from '../../base/limits.ts';
@@ -230,7 +231,7 @@ export function portsForm(short: Short): Value {
     if (report.left.ports < 0) {
       const finding = {
         code: 'SPEC_TOO_LARGE',
-        message: `${place.path}: the ranges contain more than ${limits.composePortsMax} ports`,
+        message: `${keyWords(place.path)}: the ranges contain more than ${limits.composePortsMax} ports`,
         hint: 'publish only the ports that are used',
       } as const;
       report.errorAt({ container: value, key: index, path: place.path }, finding);
@@ -263,14 +264,14 @@ export function resourceForm(short: Short): Value {
   if (!('name' in external)) return value;
   report.warnAt(location, {
     code: 'SPEC_OLD_EXTERNAL',
-    message: `${path}: \`external.name\` is deprecated`,
+    message: `${keyWords(path)}: \`external.name\` is deprecated`,
     hint: 'use `external: true` with a separate `name:`',
   });
   if (!('name' in value)) value['name'] = external['name'] ?? null;
   else if (value['name'] !== external['name'])
     report.errorAt(location, {
       code: 'SPEC_CONFLICT',
-      message: `${path}: \`name\` and \`external.name\` differ`,
+      message: `${keyWords(path)}: \`name\` and \`external.name\` differ`,
       hint: 'use only `name`',
     });
   return value;
@@ -279,6 +280,6 @@ export function resourceForm(short: Short): Value {
 function refuse({ container, key, path, report }: Short, message: string): void {
   report.errorAt(
     { container, key, path },
-    { code: 'SPEC_BAD_VALUE', message: `${path}: ${message}`, hint: exampleHint(path) },
+    { code: 'SPEC_BAD_VALUE', message: `${keyWords(path)}: ${message}`, hint: exampleHint(path) },
   );
 }

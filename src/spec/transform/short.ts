@@ -1,3 +1,4 @@
+import { keyWords } from '../../base/key-words.ts';
 import type { Report } from '../report.ts';
 import { kindOf, newDict } from '../source/values.ts';
 import type { Dict, List, Value } from '../source/values.ts';
@@ -16,7 +17,10 @@ export type Short = {
 export function wrongKind({ value, container, key, path, report }: Short, wanted: string): Value {
   report.errorAt(
     { container, key, path },
-    { code: 'SPEC_WRONG_TYPE', message: `${path}: ${wanted} is expected, not ${kindOf(value)}` },
+    {
+      code: 'SPEC_WRONG_TYPE',
+      message: `${keyWords(path)}: ${wanted} is expected, not ${kindOf(value)}`,
+    },
   );
   return value;
 }

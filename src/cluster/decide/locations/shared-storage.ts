@@ -1,3 +1,4 @@
+import { keyWords } from '../../../base/key-words.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { sharedLabel } from '../../../model/data/data-record.ts';
 import { pathOf } from '../../../model/data/mount-kinds.ts';
@@ -13,7 +14,7 @@ export function checkShared({ services, volumes = {} }: Project): Diagnostic[] {
     const value = declared['x-shared'];
     if (value === undefined || value === false || (value === true && obstacle === null)) return [];
     const hint = value === true ? (obstacle ?? '') : 'use true or false';
-    const message = `${path}: x-shared can't be ${JSON.stringify(value)} here`;
+    const message = `${keyWords(path)}: x-shared can't be ${JSON.stringify(value)} here`;
     return [problem({ code: 'CLUSTER_KEY_REFUSED', message, hint, path: `${path}.x-shared` })];
   };
   const where = 'declare it on a bind mount, or on a volume under the top-level key volumes';
