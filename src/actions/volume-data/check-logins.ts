@@ -1,3 +1,4 @@
+import { isLeaving } from '../../cluster/decide/facts.ts';
 import {
   type ChangedAccount,
   changedAccountsOf,
@@ -37,7 +38,7 @@ async function checkAccount(
   const { clock, queries } = context;
   const verdictOn = async (login: Login): Promise<string> => {
     const task = tasksOfService(queries.view(), service.id).find(
-      (one) => one.status.state === 'running',
+      (one) => !isLeaving(one) && one.status.state === 'running',
     );
     return task === undefined ? 'unclear' : tryLogin(context, { task, family, login }, signal);
   };

@@ -7,6 +7,7 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { confirm } from '../prompt.ts';
 import { followData } from './backups/volume-data.ts';
 import { forShell } from '../application/hints.ts';
+import { isNewWarning } from '../warn-once.ts';
 
 export const volumePromoteCommand: Definition = defineCommand('volume promote', runPromote, (command) =>
   command
@@ -22,6 +23,8 @@ async function runPromote({ args: [given = ''], options }: Parsed, context: CliC
   const daemon = await context.daemon();
   const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
   await context.err.write(forShell(context, `${consequences(standby, nowMs, warning).join('\n')}\n`));
+  // The promotion sends this warning again.
+  if (warning !== undefined) isNewWarning(context, warning);
   if (options['yes'] !== true) {
     if (!context.stdin.isTTY)
       throw new AppError({

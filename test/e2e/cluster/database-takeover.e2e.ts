@@ -60,6 +60,7 @@ test('a promotion and `status` name a password that only the lost files have', a
   await expect.poll(() => ok('node ls'), patiently).toContain('Down');
   const { output } = await run('volume promote --yes shop_db-data');
   expect(output).toContain('now rejects the password of app');
+  expect(output.match(/does not answer/g)).toHaveLength(1);
   const status = async () => (await run('status shop')).stdout;
   await expect.poll(status, { ...patiently, timeout: 30_000 }).toContain('rejects its password');
   console.log(output, await status());
