@@ -9,6 +9,7 @@ import { ownDataLabels } from '../model/data/own-data.ts';
 import { roomForUnknown } from '../model/data/unknown-files.ts';
 import { volumeKeyOf } from '../model/generated-keys.ts';
 import { diskSpace, fileFacts, freeBytes, removeTree } from '../os/files.ts';
+import { readPlainFile } from '../os/plain-file.ts';
 import { closeRootfs, openRootfs, type Rootfs } from '../os/rootfs.ts';
 import { treeSizes } from '../os/tree-size.ts';
 import type { Engine, OwnDataLeft, OwnDataWanted } from './engine.ts';
@@ -23,9 +24,12 @@ type Saving = {
   readonly wanted: OwnDataWanted | null;
   /** Names the files that were deleted, because the disk had no room for them. */
   readonly dropped?: string;
+  readonly digest?: string | undefined;
 };
 
 const droppedNamesMax = 5;
+/** Larger copies are not compared with earlier ones. */
+const compared = { filesMax: 20, maxBytes: 64 * 1024 };
 
 /**
  * Saves what a stopped container has written outside its mounts: one place into its new volume, or all places into kept
@@ -39,7 +43,8 @@ export async function saveOwnData(
   const wanted = 'path' in how ? how : null;
   const container = engine.containers.get(id);
   if (container?.startedMs == null) return;
-  const saved = (await engine.volumes.list()).flatMap(({ labels }) =>
+  const volumes = await engine.volumes.list();
+  const saved = volumes.flatMap(({ labels }) =>
     labels[ownDataLabels.run] === runOf(container) ? (labels[ownDataLabels.path] ?? []) : [],
   );
   const named = wanted === null ? saved : [wanted.path];
@@ -47,7 +52,11 @@ export async function saveOwnData(
   for (const found of (await placesOf(engine, id, { named, limit: Infinity })).toReversed()) {
     const place = 'hasServed' in how && !how.hasServed ? { ...found, isUnknown: true } : found;
     if (wanted === null ? saved.includes(place.path) : wanted.path !== place.path) continue;
-    const saving = { container, place, wanted };
+    const digest = place.isUnknown === true ? digestOf(engine, container, place) : undefined;
+    // The program writes these files at each start, and one copy is enough.
+    if (digest !== undefined && volumes.some((one) => one.labels[ownDataLabels.digest] === digest))
+      continue;
+    const saving = { container, place, wanted, digest };
     if (place.isUnknown !== true) await save(engine, saving);
     // Nobody has asked for this copy, so its failure must not keep the other data from being saved.
     else
@@ -57,6 +66,19 @@ export async function saveOwnData(
           log.warn('engine.unknown-files-not-saved', { path: place.path, error: String(error) }),
         );
   }
+}
+
+/** Identifies a few small files of a service by their names and contents. */
+function digestOf({ paths }: Engine, container: ContainerInfo, place: OwnPlace): string | undefined {
+  if (place.files.length > compared.filesMax) return undefined;
+  const { projectName, serviceName } = described(container, place);
+  const hashes = place.files.toSorted().map((name) => {
+    const found = readPlainFile(join(paths(container.id).rootfs.upper, name), compared);
+    return found.kind === 'file' ? [name, sha256Hex(found.content)] : null;
+  });
+  return hashes.includes(null)
+    ? undefined
+    : sha256Hex(JSON.stringify([projectName, serviceName, hashes]));
 }
 
 function runOf({ id, startedMs }: ContainerInfo): string {
@@ -99,7 +121,7 @@ async function withRoom({ volumes, paths, info }: Engine, saving: Saving, log: L
 }
 
 async function save(engine: Engine, saving: Saving): Promise<void> {
-  const { container, place, wanted, dropped = '' } = saving;
+  const { container, place, wanted, dropped = '', digest } = saving;
   const { keptAs, projectName, serviceName } = described(container, place);
   const key = wanted?.key ?? volumeKeyOf(serviceName, place.path);
   const ofKept = {
@@ -107,6 +129,7 @@ async function save(engine: Engine, saving: Saving): Promise<void> {
     [copyLabels.owner]: `${projectName}/${key}`,
     ...(place.isUnknown === true && { [copyLabels.unknown]: 'true' }),
     ...(dropped !== '' && { [ownDataLabels.dropped]: dropped }),
+    ...(dropped === '' && digest !== undefined && { [ownDataLabels.digest]: digest }),
   };
   const present = wanted && (await engine.volumes.get(wanted.name));
   const filledBy = present?.labels[ownDataLabels.run];

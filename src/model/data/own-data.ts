@@ -34,6 +34,8 @@ export const ownDataLabels = {
   run: 'io.flotilla.written-by',
   /** The names of the unknown files that the disk had no room for. */
   dropped: 'io.flotilla.written-dropped',
+  /** Equal for copies of the same unknown files. */
+  digest: 'io.flotilla.written-digest',
 } as const;
 
 /** How many kept volumes a path can have before new versions are refused. Each may be the only copy of its files. */

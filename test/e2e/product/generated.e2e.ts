@@ -115,6 +115,16 @@ test('`status` says that the files are missing after a container was replaced wi
     .toMatch(/runs without the files .* \/app\/early\.db/);
 }, 120_000);
 
+test('files that each container writes in the same way are kept once', async () => {
+  const outputs = [];
+  for (const text of ['first', 'same', 'same', 'other']) {
+    await inWeb(`echo ${text} >manifest.json`);
+    change(`manifest ${outputs.length}`);
+    outputs.push(/Kept for a week.*manifest/.test(await ok('deploy -p notes')));
+  }
+  expect(outputs).toEqual([true, true, false, true]);
+}, 240_000);
+
 test('`app rm` names the files outside volumes, and keeps them', async () => {
   await ok('deploy -p notes');
   await inWeb('echo rows >late.db');
