@@ -90,6 +90,18 @@ test('a dry run plans with --var, and without that of the last run', async () =>
   await api.ok('env set TAG=latest');
 }, 180_000);
 
+test('a run names a tag that has moved on the server, and a dry run says that it may have', async () => {
+  await api.ok('deploy');
+  await world.ok('tag busybox busybox:before'.split(' '));
+  await world.ok('build -t busybox .'.split(' '), {
+    cwd: world.project({ Dockerfile: 'FROM busybox\nENV A=b' }),
+  });
+  expect(await api.ok('deploy --dry-run')).toContain('whether a tag has moved');
+  expect(await api.ok('deploy')).toMatch(/Image busybox:latest Changed since revision \d+/);
+  expect(await api.ok('deploy')).not.toContain('Changed');
+  await world.ok('tag busybox:before busybox'.split(' '));
+}, 120_000);
+
 test('`env apply` names the compose file without the directory of the server', async () => {
   await api.ok('deploy');
   await api.ok('env rm TAG');

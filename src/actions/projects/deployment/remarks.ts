@@ -8,6 +8,7 @@ import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
 import { leftOnNewVersion } from '../releases.ts';
 import type { Admitted, Applied } from './apply.ts';
+import { versionsOf } from '../../../cluster/decide/revisions.ts';
 import { factsOf } from '../../../cluster/decide/locations/service-facts.ts';
 import { publicDatabase } from '../../../model/data/public-database.ts';
 
@@ -21,6 +22,7 @@ export type Remarks = { readonly onSuccess: readonly Remark[]; readonly onFailur
 export const deploymentRemarks: Remarks = {
   onSuccess: [
     keptImages,
+    movedTags,
     blockedTraffic,
     pausedContainers,
     failoverRisks,
@@ -74,6 +76,26 @@ export function pausedContainers({ context, deployment }: Admitted): Events {
 
 async function keptImages({ keepImages }: Applied): Promise<Events> {
   return (await keepImages?.()) ?? [];
+}
+
+/** Names the tags that have given a run another image, for example because another application has pulled them. */
+function movedTags({ context: { queries }, deployment: { project, commit }, before }: Applied): Events {
+  const former = commit === undefined || before === null ? {} : versionsOf(queries.view(), before);
+  const moved = queries.services(project.name).flatMap(({ name, spec, image }) => {
+    const had = former[name];
+    const isOther = had?.image != null && image != null && had.image.id !== image.id;
+    return isOther && spec.build === undefined && had.spec.image === spec.image
+      ? (spec.image ?? [])
+      : [];
+  });
+  const details = `since revision ${before?.number}, because its tag has moved`;
+  return Array.from(new Set(moved), (tag) => ({
+    kind: 'progress',
+    id: `Image ${tag}`,
+    status: 'done',
+    text: 'Changed',
+    details,
+  }));
 }
 
 async function blockedTraffic(applied: Applied): Promise<Events> {

@@ -122,7 +122,7 @@ function unknownsOf({ files, built, inputs, variables, code }: DryOrder & DryLoa
   const { databases = [], volumes = [] } = code.options ?? {};
   return [
     ...(built.length > 0 ? [`whether the build gives ${built.join(', ')} a new image`] : []),
-    ...(inputs?.pull === true ? ['which newer images --pull finds'] : []),
+    inputs?.pull === true ? 'which newer images --pull finds' : 'whether a tag has moved on the server',
     ...(Object.keys(variables).length > 0 ? ['what the new variables change through `env_file`'] : []),
     ...(databases.length + volumes.length > 0 ? ['what --with and --volume add'] : []),
     ...(files.some((one) => one.path.endsWith(generatedName))
