@@ -70,7 +70,9 @@ test('the client package is small, and says what it needs for a server', async (
 });
 
 test('three commands take an empty server to a site with a database and a domain', async () => {
-  expect(await user(`${checkout}/bin/flotilla setup root@node1`)).toContain('has the context node1');
+  const output = await user(`${checkout}/bin/flotilla setup root@node1 2>&1`);
+  expect(output).toContain('has the context node1');
+  expect(output).not.toMatch(/usermod|WireGuard/);
   expect(await user('flotilla deploy --with postgres 2>&1')).toContain('shop on node1');
   await user('flotilla domain add shop.localhost');
   expect(await visit()).toBe('first');

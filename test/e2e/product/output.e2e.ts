@@ -1,4 +1,6 @@
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { needDebian } from '../programs.ts';
 import { laptopOf } from './laptop.ts';
@@ -10,7 +12,7 @@ let world: World;
 let notes: ReturnType<typeof laptopOf>, api: ReturnType<typeof laptopOf>;
 useWorld((made) => void (world = made), 180_000);
 afterAll(async () => {
-  for (const name of ['notes', 'api', 'dev'])
+  for (const name of ['notes', 'api', 'dev', 'local'])
     await world.run(`compose -p ${name} down -v -t 0`.split(' '));
 }, 60_000);
 
@@ -151,6 +153,39 @@ test('a refusal names the service, and the second attempt repeats no warning', a
   const granted = await api.ok('deploy --grant');
   expect([granted.includes('Permitted'), warningsIn(granted).length]).toEqual([true, 1]);
 }, 180_000);
+
+const localFile = (image: string, more = '') =>
+  `services: {web: {image: '${image}', command: sleep 1d, stop_signal: KILL${more}}}`;
+const deployIn = async (cwd: string, env = {}) => {
+  const { stdout, stderr } = await world.run('deploy -p local'.split(' '), { cwd, env });
+  return stdout + stderr;
+};
+
+test('a first deployment on the laptop says how to remove it there, and a deployer is sent to an admin', async () => {
+  await world.ok('context create live --docker host=ssh://server'.split(' '));
+  const cwd = world.project({ 'compose.yaml': localFile('busybox') });
+  expect(await deployIn(cwd)).toMatch(/To remove it here: .*app rm -p local\nTo deploy to live instead/);
+  const token = await world.ok('user create ci --role deployer --project local -q'.split(' '));
+  expect(await deployIn(cwd, { FLOTILLA_ACCESS_TOKEN: token.stdout.trim() })).toContain(
+    'To give it an address, ask an admin',
+  );
+  writeFileSync(join(cwd, 'compose.yaml'), localFile('api-web:missing'));
+  expect(await deployIn(cwd)).toContain('check that the registry has this tag');
+}, 120_000);
+
+test('of two deployments at once, the first says that it was overtaken', async () => {
+  const slow = world.project({
+    'compose.yaml': localFile('local-web', ', build: .'),
+    Dockerfile: 'FROM busybox\nRUN sleep 600',
+  });
+  const first = deployIn(slow);
+  await expect
+    .poll(async () => (await world.run('git logs local'.split(' '))).stdout, { timeout: 60_000 })
+    .toContain('sleep 600');
+  writeFileSync(join(slow, 'compose.yaml'), localFile('busybox'));
+  expect(await deployIn(slow)).toContain('Deployed local');
+  expect(await first).toContain('was overtaken by a newer one');
+}, 120_000);
 
 test('`up`, `down` and `up` only warn about the anonymous volume of a database', async () => {
   const idle = { image: 'busybox', stop_signal: 'KILL', command: 'sleep 1000' };
