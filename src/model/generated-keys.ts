@@ -82,6 +82,12 @@ export function isLinkedFile(path: string): boolean {
   return isDatabaseName(path) || path.endsWith('.json');
 }
 
+/** The path that a program writes to for a mount: that of a linked file, or else the mount's target. */
+export function writtenPathOf(target: string): string {
+  const file = target.slice(0, -linkedSuffix.length);
+  return target.endsWith(linkedSuffix) && isLinkedFile(file) ? file : target;
+}
+
 /** The text of the generated file that a revision was loaded from, in base64. */
 export function generatedFileOf(source: RevisionSource | null | undefined): string | undefined {
   const path = source?.configFiles[0] ?? '';

@@ -299,3 +299,19 @@ test.for([[[]], [['redis']], [['mariadb']], [['postgres', 'redis']]])(
     expect(parse(restored)).toEqual(parse(fileWith(saved, later)));
   },
 );
+
+test.for([
+  ['/app/db.json.volume', true],
+  ['/app/uploads', false],
+])('a rollback to an image without the mount at %s is refused: %s', ([target, isRefused]) => {
+  const former = fileOf({ web: web('1') });
+  const kept = fileOf({ web: web('2', { volumes: [{ type: 'volume', source: 'a', target }] }) });
+  for (const writtenMs of [1, late]) {
+    const decision = worldAfter(former, kept).up({
+      ...former,
+      ...rollback,
+      ...written({ a: writtenMs }),
+    });
+    expect(decision.isRefused).toBe(isRefused);
+  }
+});

@@ -16,13 +16,7 @@ import {
   savedCopiesMax,
   volumesCommand,
 } from '../../model/data/own-data.ts';
-import {
-  isLinkedFile,
-  keepDataKey,
-  keepsData,
-  linkedSuffix,
-  settingsOwnerOf,
-} from '../../model/generated-keys.ts';
+import { keepDataKey, keepsData, writtenPathOf, settingsOwnerOf } from '../../model/generated-keys.ts';
 import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { nodeGap } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -164,11 +158,6 @@ async function takingsOf(admitted: Admitted): Promise<Taking[]> {
     }
   }
   return takings;
-}
-
-function writtenPathOf(target: string): string {
-  const file = target.slice(0, -linkedSuffix.length);
-  return target.endsWith(linkedSuffix) && isLinkedFile(file) ? file : target;
 }
 
 /** Copies the files into their volume. One that has data of its own stays as it is, and they are kept beside it. */

@@ -1,4 +1,5 @@
 import { isWithin } from '../../../base/absolute-path.ts';
+import { writtenPathOf } from '../../../model/generated-keys.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Mount } from '../../../model/project.ts';
 import { anonymousTargets, isProjectPath } from '../locations/mounts.ts';
@@ -58,7 +59,10 @@ function asDropped(
   return isOwn && !isOfDatabase ? { service, from, mount, isReplaced: false } : null;
 }
 
-/** Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns. */
+/**
+ * Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns. The mount
+ * of a linked file is of no use to an image without the link, so that rollback is refused.
+ */
 export function droppedMounts(change: ComparedChange): Harm[] {
   return droppedMountsOf(change).flatMap((dropped): Harm | [] => {
     const { service, from } = dropped;
@@ -77,6 +81,15 @@ export function droppedMounts(change: ComparedChange): Harm[] {
       codePlacedMsOf(change.view, service, from) !== null
     )
       return { ...harm, hint: `to use that data again: ${wayBack}`, isAllowed: true };
+    const file = writtenPathOf(from.target);
+    if (file !== from.target && !change.spared.includes(path))
+      return {
+        ...harm,
+        message: `the former image of ${service.name} has its own ${file}, and can't reach the one in ${placeText(from)}`,
+        hint:
+          'deploy the former code again, which keeps that file; to roll back without it: ' +
+          `flotilla compose -p ${service.projectName} rollback ${change.deployment.restores}`,
+      };
     return {
       ...harm,
       hint: 'to remove the mount, deploy a compose file without it',
@@ -96,7 +109,9 @@ function hasData(
   const placedMs = codePlacedMsOf(view, service, from);
   // Restored files have been placed at the time 0, so any of them may be data.
   if (placedMs !== null) return writtenMs > placedMs;
-  if (first.deployment?.restoredFrom !== undefined) return true;
+  // The volume of a linked file has got the container's file, with its earlier time.
+  if (first.deployment?.restoredFrom !== undefined || writtenPathOf(from.target) !== from.target)
+    return true;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);
   return writtenMs > first.createdMs || anonymous.some((one) => isWithin(one, from.target));
 }
