@@ -67,6 +67,23 @@ describe('a domain that a command adds', () => {
     ]);
   });
 
+  test('is named before a new file drops it, with the way to get it back', async () => {
+    const { run, set, routes } = await shop();
+    const office = '{host: office.localhost, port: 3000, allow: [192.0.2.7]}';
+    await set(`services: {web: {x-ingress: [${office}]}}`);
+    await run('domain add app shop.localhost --port 3000');
+    const output = await set('services: {web: {mem_limit: 1g}}');
+    expect(output).toMatch(
+      /^ok\nwarning: .* loses the domain office.localhost and the domain shop.localhost\n/,
+    );
+    expect(output).toContain(
+      'add {"host":"office.localhost","port":3000,"allow":["192.0.2.7"]} to x-ingress of web',
+    );
+    await run(/flotilla (domain add .*)/.exec(output)[1]);
+    expect(routes()).toEqual(['shop.localhost web:3000']);
+    expect(await set(await run('override show app'))).not.toContain('loses');
+  });
+
   test('is named when a rollback takes it off the air, and returns with the next deployment', async () => {
     const { run, routes } = await shop();
     await run('ingress add app shop.localhost');

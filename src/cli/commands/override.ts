@@ -5,11 +5,16 @@ import { inspectAccess } from '../../api/swarm.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { overrideCharsMax, type OverrideEdit } from '../../model/revisions/override.ts';
+import { databasesIn } from '../../spec/print/edit-databases.ts';
+import { droppedRoutes } from '../../spec/print/edit-routes.ts';
+import { editableDocument } from '../../spec/print/editable-document.ts';
 import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import type { Definition, Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
 import { readTextInput } from '../open-input.ts';
+import { pauseBefore } from '../pause.ts';
+import { plainLine } from '../print/plain-text.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { printed, withoutReasons } from '../project-diagnostics.ts';
 import { runChange } from '../run-change.ts';
@@ -35,7 +40,8 @@ const set = defineAppCommand(
     });
     if (given.trim() === '')
       throw usage(`the file is empty; to remove the stored one: flotilla override rm ${project}`);
-    await editOverride(context, project, { kind: 'replace', text: given });
+    const stored = await (await context.daemon()).call(readOverride, { project });
+    await replaceOverride(context, project, { former: stored.text ?? '', next: given });
   },
   {
     declare: (command) =>
@@ -48,10 +54,8 @@ const set = defineAppCommand(
 
 const rm = defineAppCommand(
   'override rm',
-  async ({ args: [project = ''] }, context) => {
-    await storedText(context, project);
-    await editOverride(context, project, { kind: 'replace', text: '' });
-  },
+  async ({ args: [project = ''] }, context) =>
+    replaceOverride(context, project, { former: await storedText(context, project), next: '' }),
   {
     declare: (command) =>
       command
@@ -138,6 +142,28 @@ async function storedText(context: CliContext, project: string): Promise<string>
     message: `${project} has no override file`,
     hint: `to give it one: flotilla override set ${project} FILE`,
   });
+}
+
+/** First names the domains and databases that would go, because other commands have put them into the file. */
+async function replaceOverride(
+  context: CliContext,
+  project: string,
+  { former, next }: Readonly<Record<'former' | 'next', string>>,
+): Promise<void> {
+  const dropped = [
+    ...new Set(droppedRoutes(former, next).map((one) => `the domain ${one.host}`)),
+    ...databasesIn(former).flatMap((one) =>
+      databasesIn(next).includes(one) ? [] : `the ${one} database`,
+    ),
+  ];
+  // The server refuses a file with errors.
+  if (dropped.length > 0 && editableDocument(next).errors.length === 0) {
+    await context.err.write(
+      `warning: the override file of ${project} loses ${plainLine(dropped.join(' and '))}\n`,
+    );
+    if (context.err.isTty) await pauseBefore(context, 'The change');
+  }
+  await editOverride(context, project, { kind: 'replace', text: next });
 }
 
 export async function editOverride(

@@ -4,7 +4,11 @@ import type { WantedDatabase } from '../../model/app-options.ts';
 import { settingsOwnerOf } from '../../model/generated-keys.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
-import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
+import {
+  databaseNames,
+  type OverrideAddition,
+  overrideEditSteps,
+} from '../../model/revisions/override.ts';
 import { withAdditions } from '../../spec/print/add-to-file.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
 import { checkServiceNames } from '../load-project.ts';
@@ -34,7 +38,7 @@ export function databaseFor(
   if (taken)
     throw badRequest(
       `${projectName} has a ${taken} already`,
-      `write another database into the override file yourself: ${byHand(projectName)}`,
+      `write another database into the override file yourself: ${overrideEditSteps(projectName)}`,
     );
   checkServiceNames(project && Object.keys(project.services), clients);
   const [networks, joiners] = [new Set<string>(), new Array<string>()];
@@ -81,12 +85,8 @@ export function withDatabase(added: Addition, { projectName, text, project }: Pr
   throw badRequest(
     `the database can't be added to the override file of ${projectName}`,
     `unless it has one already, write environment, depends_on and networks of ${clients.join(', ')} as mappings, ` +
-      `without aliases; ${byHand(projectName)}`,
+      `without aliases; ${overrideEditSteps(projectName)}`,
   );
-}
-
-function byHand(projectName: string): string {
-  return `flotilla override show ${projectName} prints the override file, and override set replaces it`;
 }
 
 /** The service that is the application itself. */

@@ -9,6 +9,7 @@ import {
   type DatabaseKind,
   databaseNames,
   type OverrideChange,
+  overrideEditSteps,
   overridePath,
 } from '../../model/revisions/override.ts';
 import { yamlOf } from '../../spec/session.ts';
@@ -27,6 +28,7 @@ import { downProject } from '../../api/projects.ts';
 import { scopedName } from '../../model/services/names.ts';
 import type { OverrideJob, AdditionsJob } from '../../model/source-jobs.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
+import { droppedRoutes } from '../../spec/print/edit-routes.ts';
 import { nullIfRefused } from '../../base/app-error.ts';
 
 /**
@@ -79,19 +81,37 @@ export async function* changeOverrideFile(
     await store();
     yield* deploy(changed, options, client);
     undoing.length = 0;
-    for (const kind of edit.kind === 'replace' ? databasesIn(stored ?? '') : [])
-      if (!(await isDeployed(client, project, kind)))
-        yield {
-          kind: 'warning',
-          message:
-            `the new file lacks the ${kind} database, so it was removed; ` +
-            `to get it back with its data: flotilla database add -p ${project} ${kind}`,
-        };
+    if (edit.kind === 'replace') yield* waysBack(client, project, { former: stored ?? '', text });
     if (edit.kind === 'remove-database') yield* removeDatabase(client, project, edit.database);
   } catch (error) {
     for (const undo of undoing) await undo();
     throw error;
   }
+}
+
+/** Says how to get back the domains and databases that only the former file had. */
+async function* waysBack(
+  client: Client<unknown>,
+  project: string,
+  { former, text }: Readonly<Record<'former' | 'text', string>>,
+): Reporting {
+  for (const { service, host, keys } of droppedRoutes(former, text)) {
+    const { host: _host, port = '', ...others } = keys;
+    // `domain add` would publish a route without its password.
+    const way =
+      Object.keys(others).length > 0 || `${host}${port}`.includes('$')
+        ? `add ${JSON.stringify(keys)} to x-ingress of ${service} (${overrideEditSteps(project)})`
+        : `flotilla domain add ${host} -p ${project} --service ${service}${port === '' ? '' : ` --port ${port}`}`;
+    yield { kind: 'warning', message: `the route of ${host} was removed; to get it back: ${way}` };
+  }
+  for (const kind of databasesIn(former))
+    if (!(await isDeployed(client, project, kind)))
+      yield {
+        kind: 'warning',
+        message:
+          `the new file lacks the ${kind} database, so it was removed; ` +
+          `to get it back with its data: flotilla database add -p ${project} ${kind}`,
+      };
 }
 
 async function isDeployed(

@@ -3,7 +3,7 @@ import { wrongInput } from '../../base/error-fact.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
-import type { OverrideEdit } from '../../model/revisions/override.ts';
+import { type OverrideEdit, overrideEditSteps } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
 import { clientIn, databaseFor, withDatabase } from './add-database.ts';
@@ -79,7 +79,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   if (text !== null) return { text, host };
   throw badRequest(
     `the override file of ${projectName} has other routes for ${host}, or an alias where the route belongs`,
-    `edit it yourself: flotilla override show ${projectName}, and then flotilla override set ${projectName} FILE`,
+    `edit it yourself: ${overrideEditSteps(projectName)}`,
   );
 }
 

@@ -94,7 +94,7 @@ function acmeFacts(view: View, host: string, context: OrderContext, nowMs: numbe
       renewsMs: null,
       problem: {
         message,
-        hint: 'use a public name, or give the route tls: internal (after `ingress add`, with `flotilla override set`)',
+        hint: 'use a public name, or give the route tls: internal (after `domain add`, in the file of `flotilla override show`)',
       },
     };
   }

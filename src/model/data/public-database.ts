@@ -1,3 +1,4 @@
+import { overrideEditSteps } from '../revisions/override.ts';
 import { databaseOf, type ServiceFacts } from './database-server.ts';
 
 /** Describes a database that is published on all addresses; null if it is not, or if `x-public` accepts that. */
@@ -19,7 +20,7 @@ export function publicDatabase(
     fix:
       `remove \`ports\` from ${name}, which the other services don't need, ` +
       `or write "127.0.0.1:${published}:${target}". ` +
-      `In the override file (flotilla override set ${projectName} FILE), \`ports: !reset []\` closes it. ` +
+      `In the override file, \`ports: !reset []\` closes it (${overrideEditSteps(projectName)}). ` +
       'To accept it, give the service `x-public: true`',
   };
 }

@@ -24,6 +24,12 @@ export const overridePath = '/flotilla/override.yaml';
 
 export const overrideCharsMax: number = 64 * 1024;
 
+/** The commands that change the file by hand. They begin with its present text, which other commands write to. */
+export function overrideEditSteps(project: string): string {
+  const [show, set] = [`show -p ${project} > override.yaml`, `set -p ${project} override.yaml`];
+  return `flotilla override ${show}, edit that file, and then flotilla override ${set}`;
+}
+
 export const databaseKinds = ['postgres', 'mariadb', 'redis'] as const;
 export type DatabaseKind = (typeof databaseKinds)[number];
 

@@ -1,7 +1,10 @@
 import { type Document, isMap, isSeq, type YAMLMap } from 'yaml';
+import type { JsonRecord } from '../../base/record.ts';
 import { editableDocument } from './editable-document.ts';
 
 type Route = { readonly service: string; readonly host: string; readonly port: number };
+
+type WrittenRoute = { readonly service: string; readonly host: string; readonly keys: JsonRecord };
 
 const routesKey = 'x-ingress';
 
@@ -49,6 +52,24 @@ export function withoutHost(text: string, host: string): string | null {
 export function hostsIn(text: string): string[] {
   return routesIn(editableDocument(text)).flatMap((one) =>
     isMap(one) ? String(one.get('host')).toLowerCase() : [],
+  );
+}
+
+/** The routes that one text has, and whose hosts another lacks. A host from a variable may be any host. */
+export function droppedRoutes(text: string, next: string): WrittenRoute[] {
+  const kept = hostsIn(next);
+  const services = editableDocument(text).get('services');
+  return (isMap(services) && !kept.some((one) => one.includes('$')) ? services.items : []).flatMap(
+    ({ key, value }) => {
+      const routes = isMap(value) ? value.get(routesKey) : null;
+      return (isSeq(routes) ? routes.items.filter(isMap) : [])
+        .map((one) => ({
+          service: String(key),
+          host: String(one.get('host')).toLowerCase(),
+          keys: one.toJSON(),
+        }))
+        .filter(({ host }) => !kept.includes(host));
+    },
   );
 }
 
