@@ -104,8 +104,12 @@ export class NodeIngress {
     });
   }
 
-  #asKnownHere(server: RouteServer): RouteServer {
-    if (server.nodeId !== this.#options.nodeId || server.state === 'leaving') return server;
+  #asKnownHere(assigned: RouteServer): RouteServer {
+    if (assigned.nodeId !== this.#options.nodeId || assigned.state === 'leaving') return assigned;
+    const { taskId, port, formerPort = port } = assigned;
+    const server = this.#options.hasClosedPort(taskId, port)
+      ? { ...assigned, port: formerPort }
+      : assigned;
     const { isRunning, isHealthy } = this.#options.factsOf(server.taskId);
     const isListening = isRunning && !this.#options.hasClosedPort(server.taskId, server.port);
     if (isListening && isHealthy) return { ...server, state: 'serving' };

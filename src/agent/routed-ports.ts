@@ -7,7 +7,10 @@ import { type ClosedPort, listenMsMax } from '../model/task-object.ts';
 
 /** The kernel does not report when a program starts to listen, so this polls, at increasing intervals. */
 const pollMs = { least: 10, most: 1_000, shareOfWait: 0.1 };
-/** A route with the published port, whose container listens on the port behind it, fails this early. */
+/**
+ * A route fails this early if its container listens elsewhere, and either the route has the published port, or it is
+ * newer than the container.
+ */
 const mixUpMsMax = 5_000;
 const portsMax = 5;
 
@@ -29,6 +32,8 @@ export class RoutedPorts {
     closed?: ReadonlyMap<number, number>;
   } | null = null;
   #isDue = false;
+  /** The start of the last run that has had no routes. */
+  #unroutedStartMs: number | null | undefined;
 
   /** `onDue`: it is time to call `closedPortOf` again. */
   constructor(parts: PortParts, onDue: () => void) {
@@ -40,9 +45,13 @@ export class RoutedPorts {
   closedPortOf({ task: { containerId }, spec, service }: AssignedTask): ClosedPort | null {
     const { clock, engine, onListening } = this.#parts;
     const ports = service.run === undefined ? routesOf(spec).map((one) => one.port) : [];
-    const container = ports.length === 0 ? null : engine.containers.get(containerId);
+    const container = engine.containers.get(containerId);
     if (container?.state !== 'running') return null;
     const { startedMs } = container;
+    if (ports.length === 0) {
+      this.#unroutedStartMs = startedMs;
+      return null;
+    }
     if (this.#run?.startedMs !== startedMs) this.#run = { startedMs, open: [] };
     const { open, closed } = this.#run;
     const port = ports.find(
@@ -58,8 +67,10 @@ export class RoutedPorts {
     const waitedMs = nowMs - (closed?.get(port) ?? nowMs);
     this.#checkAfter(Math.min(pollMs.most, pollMs.least + waitedMs * pollMs.shareOfWait));
     const instead = this.#portsInsteadOf(port, containerId);
-    const isMixedUp = waitedMs >= mixUpMsMax && meantPortOf({ port, ...instead }, spec) !== undefined;
-    const isOverdue = isMixedUp || waitedMs >= listenMsMax;
+    const isListening = (instead.otherPorts ?? instead.localPorts) !== undefined;
+    const isNewer = open.length > 0 || this.#unroutedStartMs === startedMs;
+    const isMixedUp = (isNewer && isListening) || meantPortOf({ port, ...instead }, spec) !== undefined;
+    const isOverdue = waitedMs >= (isMixedUp ? mixUpMsMax : listenMsMax);
     return { port, isOverdue, ...(open.length > 0 && { isAdded: true }), ...instead };
   }
 

@@ -346,6 +346,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly isRestored?: boolean;
   /** Ports that have lost their routes while the containers stayed. Proxies may still have requests for them. */
   readonly formerRoutePorts?: readonly number[];
+  /** Routes as they last worked, before they got another port while the containers stayed. */
+  readonly formerRoutes?: readonly Route[];
   /** Routes that have moved to another service, which has no ready container yet: see lent-routes.ts. */
   readonly lentRoutes?: readonly Route[];
   /** Slots whose containers another tool has taken over or removed. They stay empty until the next deployment. */

@@ -176,6 +176,27 @@ test('a port that a route gets later is awaited too, for as long as a first one'
   expect(ports.closedPortOf(routedTask())).toBeNull();
 });
 
+test.for([[[{ host: 'a.test', port: 3000 }]], [[]]])(
+  'after the routes %j, a wrong port of a listening container fails after five seconds',
+  async ([routes]) => {
+    const clock = new ManualClock();
+    const containers = {
+      get: () => ({ state: 'running', startedMs: 1 }),
+      isListening: (_, port) => port === 3000,
+      listeningPorts: () => ({ open: [3000], local: [] }),
+    };
+    const ports = new RoutedPorts(
+      { clock, engine: { containers }, onListening: () => undefined },
+      () => undefined,
+    );
+    expect(ports.closedPortOf(routedTask({ 'x-ingress': routes }))).toBeNull();
+    const changed = routedTask({ 'x-ingress': [{ host: 'a.test', port: 81 }] });
+    expect(ports.closedPortOf(changed)?.isOverdue).toBe(false);
+    await clock.advance(5_000);
+    expect(ports.closedPortOf(changed)?.isOverdue).toBe(true);
+  },
+);
+
 test('a route with the published port fails after five seconds, and tells where the container listens', async () => {
   const clock = new ManualClock();
   const containers = {

@@ -5,8 +5,8 @@ import { failureOf } from '../../src/cluster/decide/task-goal.ts';
 import { serverErrorsOf } from '../../src/cluster/problems/routes.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
-import { allOf, get } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
+import { allOf, get } from '../../src/cluster/state/view.ts';
 import { maintenances } from '../../src/model/ingress/maintenance.ts';
 import { deployment, service, World } from './world.ts';
 import {
@@ -108,6 +108,21 @@ describe('a route', () => {
     withTask(world, { closedPort: { port: 80, isOverdue: false } });
     const after = (ms) => kinds(world, { nowMs: world.nowMs + ms });
     expect([after(10_000), after(21_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
+  test('keeps its working port while later ones are closed, and a new route does not get that port', () => {
+    const world = deployed(route);
+    for (const port of [81, 82]) {
+      const routes = ['shop.test', 'new.test'].map((host) => ({ host, port }));
+      world.up(deployment({ web: service({ 'x-ingress': routes }) }));
+      withTask(world, { closedPort: { port, isOverdue: false, isAdded: true } });
+      expect(allRouted(world.view)[0].routes.map((one) => one.servers)).toMatchObject([
+        [{ port: 80, state: 'serving' }],
+        [{ port, state: 'coming' }],
+      ]);
+    }
+    withTask(world, { closedPort: undefined });
+    expect(allRouted(world.view)[0].routes[0].servers).toMatchObject([{ port: 82, state: 'serving' }]);
   });
 
   test('whose port is corrected does not fail with the report about the wrong one', () => {

@@ -388,7 +388,7 @@ function serviceChanges(
     ...(isServiceRollback(context.deployment) ? { isRolledBackByHand: true } : {}),
     ...(places === undefined ? {} : { places }),
     ...withFiles(context.deployment.nodesWithFiles?.get(name) ?? existing?.nodesWithFiles),
-    ...keptRoutePorts(existing, version),
+    ...keptRoutePorts(view, existing, version),
     ...lentRoutesOf(view, existing, version.spec),
     ...(existing?.scalings === undefined || autoscaleOf(spec) === null
       ? {}

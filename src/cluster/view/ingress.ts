@@ -125,15 +125,19 @@ function serverOf(
 ): RouteServer | null {
   const { id: taskId, nodeId, containerName, specHash } = task;
   const { gateway, network } = gatewayOf(view, service, task);
-  const port = portOf(service, task, route);
-  if (nodeId === null || gateway === undefined || port === null) return null;
+  const wanted = portOf(service, task, route);
+  if (nodeId === null || gateway === undefined || wanted === null) return null;
   if (!hasProxy(view, nodeId) || isMacvlan(network ?? {})) return null;
+  const lent = service.formerRoutes;
+  const formerPort = lent && lentFor(route, { siblings: routesOf(service.spec), lent })?.port;
+  const port = isClosedFor(task.status.closedPort, wanted) ? (formerPort ?? wanted) : wanted;
   return {
     taskId,
     nodeId,
     containerName,
     ip: gateway.ip,
     port,
+    ...(formerPort !== undefined && { formerPort }),
     specHash,
     ...(network?.blocks === undefined ? { isLocalOnly: true } : {}),
     state: routeStateOf(view, task, port),

@@ -1,7 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import { wrongInput } from '../../base/error-fact.ts';
 import { badRequest } from '../../base/bad-request.ts';
-import { hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
+import { exposedPortsOf, hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { type OverrideEdit, overrideEditSteps } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
@@ -104,11 +104,11 @@ function hostOf(given: string): string {
   );
 }
 
-/** What is not given has to follow from the files without doubt. */
+/** What is not given has to follow from the files without doubt. A route needs no port if its service exposes just that one. */
 async function targetOf(
   given: { readonly service?: string | undefined; readonly port?: number | undefined },
   { projectName, loadRunning, exposedPorts }: Present,
-): Promise<{ readonly service: string; readonly port: number }> {
+): Promise<{ readonly service: string; readonly port: number | undefined }> {
   const services = (await loadRunning())?.services ?? null;
   checkServiceNames(
     services && Object.keys(services),
@@ -135,7 +135,8 @@ async function targetOf(
   const named = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
   const ports = named.length > 0 ? named : [...new Set(await exposedPorts?.(service))];
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
-  if (port !== undefined) return { service, port };
+  const isExposed = String(exposedPortsOf(services?.[service] ?? {})) === String(port);
+  if (port !== undefined) return { service, port: given.port ?? (isExposed ? undefined : port) };
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',
     message: `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,
@@ -150,8 +151,5 @@ function portsOf(service: Service): number[] {
   const published = (service.ports ?? []).flatMap((one) =>
     one.protocol === 'udp' ? [] : (one.target ?? []),
   );
-  const exposed = (service.expose ?? [])
-    .flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? [])
-    .map(Number);
-  return [...new Set(routed.length > 0 ? routed : [...published, ...exposed])];
+  return [...new Set(routed.length > 0 ? routed : [...published, ...exposedPortsOf(service)])];
 }

@@ -27,6 +27,7 @@ const server: Shape<RouteServer> = struct<RouteServer>({
   containerName: text,
   ip: text,
   port: integer,
+  formerPort: optional(integer),
   isLocalOnly: optional(flag),
   specHash: text,
   state: oneOf('serving', 'running', 'coming', 'idle', 'leaving'),

@@ -93,6 +93,8 @@ export type RouteServer = {
   readonly ip: string;
   /** That of the route in the container's own version of the service. */
   readonly port: number;
+  /** The route's former port, which gets the requests while the container doesn't listen on `port`. */
+  readonly formerPort?: number;
   /** Its network does not span nodes, so only the proxy of its own node reaches it. */
   readonly isLocalOnly?: boolean;
   /** Its version of the service. */

@@ -4,7 +4,7 @@ import { durationMs } from '../../base/duration.ts';
 import { isRecord, type JsonRecord } from '../../base/record.ts';
 import type { Route, RouteTls } from './ingress.ts';
 import type { ServiceObject } from '../objects.ts';
-import type { Service } from '../project.ts';
+import type { Project, Service } from '../project.ts';
 import { readDns } from './route-dns.ts';
 import { optionTexts, readOptions, type Refuse, withInherited } from './route-options.ts';
 
@@ -48,6 +48,22 @@ const validRoutes = derived((given: readonly unknown[]): readonly Route[] => {
   const routes = given.slice(0, routeItemsMax).flatMap((one) => readRoute(one).route ?? []);
   return routes.map((one) => withInherited(one, routes));
 });
+
+/** The TCP ports of `expose`, without ranges. */
+export function exposedPortsOf({ expose = [] }: Pick<Service, 'expose'>): number[] {
+  return [...new Set(expose.flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? []).map(Number))];
+}
+
+/** Gives each route without a port the only one that its service exposes, so that the port can change with the code. */
+export function withRoutePorts(project: Project): Project {
+  const services = Object.entries(project.services).map(([name, spec]): [string, Service] => {
+    const [given, [port, another]] = [spec['x-ingress'], exposedPortsOf(spec)];
+    if (!Array.isArray(given) || port === undefined || another !== undefined) return [name, spec];
+    const routes = given.map((one) => (isRecord(one) && !('port' in one) ? { ...one, port } : one));
+    return [name, { ...spec, 'x-ingress': routes }];
+  });
+  return { ...project, services: Object.fromEntries(services) };
+}
 
 /** A container of `compose run` has the definition of its service, but gets none of its requests. */
 export function isRouted(service: Pick<ServiceObject, 'spec' | 'run'> | undefined): boolean {
@@ -209,7 +225,9 @@ function readPort(value: unknown, refuse: Refuse): number {
     ['port'],
     value,
     'a number from 1 to 65535',
-    'name only the port that the container listens on',
+    value === undefined
+      ? 'add `port:`, as flotilla domain add HOST --port PORT does, or name just one port in `expose`'
+      : 'name only the port that the container listens on',
   );
   return 0;
 }

@@ -2,7 +2,7 @@ import { type Document, isMap, isSeq, type YAMLMap } from 'yaml';
 import type { JsonRecord } from '../../base/record.ts';
 import { editableDocument } from './editable-document.ts';
 
-type Route = { readonly service: string; readonly host: string; readonly port: number };
+type Route = { readonly service: string; readonly host: string; readonly port: number | undefined };
 
 type WrittenRoute = { readonly service: string; readonly host: string; readonly keys: JsonRecord };
 
@@ -29,9 +29,10 @@ export function withRoute(text: string, { service, host, port }: Route): string 
   if (!isSeq(parent)) return null;
   const [known, another] = routesIn(document).filter((one) => isOfHost(one, host));
   if (known === undefined) parent.add(document.createNode({ host, port }, { flow: true }));
-  else if (another === undefined && isMap(known) && parent.items.includes(known))
-    known.set('port', port);
-  else return null;
+  else if (another === undefined && isMap(known) && parent.items.includes(known)) {
+    if (port === undefined) known.delete('port');
+    else known.set('port', port);
+  } else return null;
   return printed(document);
 }
 

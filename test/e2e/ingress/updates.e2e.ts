@@ -67,6 +67,15 @@ test('`up --wait` notices an added route with a wrong port, and the other route 
   expect(versions).toEqual(['1']);
 });
 
+test('a route that gets a wrong port keeps its former one, on every node', async () => {
+  const wrong = { 'x-ingress': [{ host: siteHost, port: 3001, tls: 'off' }] };
+  await withoutLoss(async () => {
+    const up = [...writeSite(manager, 1, wrong), 'up', '-d', '--wait', '--wait-timeout', '20'];
+    expect((await manager.run(up, patient)).stderr).toContain('correct the port of the route');
+    await manager.ok([...writeSite(manager, 1), 'up', '-d', '--wait'], patient);
+  });
+});
+
 test(
   'updates, rollbacks, restarts, scaling down and draining a node lose no request',
   { timeout: 400_000 },

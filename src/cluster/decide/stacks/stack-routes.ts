@@ -16,7 +16,7 @@ import {
 import { isStandalone } from '../../../model/standalone.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
-import { routedServices } from '../../view/ingress.ts';
+import { isServed, routedServices } from '../../view/ingress.ts';
 import { problem } from '../stack-objects.ts';
 import type { Route } from '../../../model/ingress/ingress.ts';
 import { uiRoute } from '../../view/published-ui.ts';
@@ -85,15 +85,29 @@ export function removedHostWarnings(view: View, changes: readonly Change[]): Dia
   return [problem({ code: 'INGRESS_HOST_REMOVED', severity: 'warning', message })];
 }
 
-/** The proxies don't switch at the same moment, so a port that loses its route stays open until the next version. */
+/**
+ * The proxies don't switch at the same moment, so a port that loses its route stays open until the next version. A
+ * route keeps using that port while its new one is closed.
+ */
 export function keptRoutePorts(
+  view: View,
   existing: ServiceObject | undefined,
   { spec, specHash }: ServiceVersion,
-): Pick<ServiceObject, 'formerRoutePorts'> {
+): Pick<ServiceObject, 'formerRoutePorts' | 'formerRoutes'> {
   if (existing?.specHash !== specHash) return {};
   const ports = new Set(proxiedPorts(existing, existing.spec));
   for (const { port } of routesOf(spec)) ports.delete(port);
-  return ports.size === 0 ? {} : { formerRoutePorts: [...ports].slice(0, routeItemsMax) };
+  const [before, { formerRoutes: earlier = [] }] = [routesOf(existing.spec), existing];
+  const formerRoutes = routesOf(spec).flatMap((route) => {
+    const working =
+      before.find((one) => isSamePlace(one, route) && isServed(view, existing, one)) ??
+      earlier.find((one) => isSamePlace(one, route));
+    return working === undefined || working.port === route.port ? [] : working;
+  });
+  return {
+    ...(ports.size > 0 && { formerRoutePorts: [...ports].slice(0, routeItemsMax) }),
+    ...(formerRoutes.length > 0 && { formerRoutes }),
+  };
 }
 
 /** Applications share a host by the same rules as the services of one. A deployer also needs the permit `domain`. */
