@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
+import { presentRevision } from '../../src/cluster/decide/revisions.ts';
 import { failureOf } from '../../src/cluster/decide/task-goal.ts';
 import { serverErrorsOf } from '../../src/cluster/problems/routes.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
@@ -145,6 +146,7 @@ describe('a route', () => {
     withTask(world, { closedPort: { port: 81, isOverdue: true, isAdded: true } });
     world.decide(() => [], ['shop']);
     expect([state(), allRouted(world.view)[0]?.routes[0]?.port]).toEqual(['failed', 80]);
+    expect(presentRevision(world.view, 'shop')?.number).toBe(1);
   });
 
   test('is not blamed for the failed requests of a version that has been replaced', () => {

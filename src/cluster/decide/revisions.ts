@@ -1,6 +1,7 @@
 import { isEqual } from '../../base/record.ts';
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
+import { routesOf } from '../../model/ingress/routes.ts';
 import { autoscaleOf } from '../../model/services/autoscale.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { runRecords } from '../../model/git.ts';
@@ -361,17 +362,26 @@ export function forgetRevisions(view: View, projectName: string): Change[] {
 
 /** The revision that is deployed now; null if none matches, for example after a partial deployment. */
 export function presentRevision(view: View, projectName: string): RevisionObject | null {
-  const hashes = servicesOfProject(view, projectName)
-    .filter((one) => one.run === undefined && one.desired !== 'removed')
-    .map((one) => keyOf(one.name, one.specHash))
-    .sort();
+  const services = servicesOfProject(view, projectName).filter(
+    (one) => one.run === undefined && one.desired !== 'removed',
+  );
+  const hashes = services.map((one) => keyOf(one.name, one.specHash)).sort();
   const isPresent = (revision: RevisionObject): boolean =>
     stableText(
       Object.entries(versionsOf(view, revision))
         .map(([name, { specHash }]) => keyOf(name, specHash))
         .sort(),
     ) === stableText(hashes);
-  return revisionsOfProject(view, projectName).find(isPresent) ?? null;
+  // A route is no part of a hash, so a failed change of a route has the hashes of what runs.
+  const hasFailedRoute = (revision: RevisionObject): boolean =>
+    hasFailed(revision) &&
+    services.some(
+      ({ name, spec }) =>
+        stableText(routesOf(spec)) !== stableText(routesOf(versionsOf(view, revision)[name]?.spec)),
+    );
+  return (
+    revisionsOfProject(view, projectName).find((one) => isPresent(one) && !hasFailedRoute(one)) ?? null
+  );
 }
 
 export function versionsOf(
