@@ -14,7 +14,12 @@ export type NewFile = {
   readonly isSecret?: boolean;
 };
 
-type Options = { readonly random: Random; readonly isDotenvCommitted: boolean };
+/** `isKept`: the file is the one that runs, so its image has to keep all of its files, and get no others. */
+type Options = {
+  readonly random: Random;
+  readonly isDotenvCommitted: boolean;
+  readonly isKept?: boolean;
+};
 type NewFiles = { readonly files: readonly NewFile[]; readonly warnings: readonly string[] };
 
 /** What `flotilla init` writes, in that order. compose.yaml comes last, so that a failed run can be repeated. */
@@ -45,9 +50,11 @@ function inContext({ context }: Generated, name: string): string {
 function dockerignoreOf(
   folder: Folder,
   generated: Generated,
-  { isDotenvCommitted }: Options,
+  { isDotenvCommitted, isKept }: Options,
 ): NewFile[] {
   const path = inContext(generated, '.dockerignore');
+  if (isKept === true)
+    return [added(folder, path, ['.dockerignore', 'compose.yaml', 'compose.override.yaml'])];
   const [present, isOwn] = [folder.text(path), generated.dockerfile === null];
   if (present === null && !isOwn) return [{ path, text: fill('dockerignore') }];
   const dotenv = isOwn && isDotenvCommitted ? [] : ['.env'];

@@ -12,9 +12,13 @@ export const generatedName = 'compose.generated.yaml';
 export const keepDataKey = 'x-keep-data';
 export const keepDataLabel = 'io.flotilla.keep-data';
 
+export function isGeneratedFile(configFiles: readonly string[]): boolean {
+  return configFiles[0]?.endsWith(`/${generatedName}`) === true;
+}
+
 /** Whether Flotilla looks after what a service writes outside its volumes. The files of 0.5.0 lack the key. */
 export function keepsData(service: Partial<Service>, configFiles: readonly string[]): boolean {
-  return (service[keepDataKey] ?? configFiles[0]?.endsWith(`/${generatedName}`)) === true;
+  return (service[keepDataKey] ?? isGeneratedFile(configFiles)) === true;
 }
 
 /** The same for a container, by its labels. The data of tests and previews is meant to go. */

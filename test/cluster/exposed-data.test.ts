@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { patch } from '../../src/cluster/decide/draft.ts';
+import { get } from '../../src/cluster/state/view.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { runRecords } from '../../src/model/git.ts';
 import { deployed, problemsOf } from './problems-rig.ts';
@@ -14,7 +16,12 @@ test('a fix that sends code names its application and its checkout', () => {
   const { containerId, containerName } = world.task('shop-web-1');
   const file = { path: '/db.json', example: '/db.json', form: 'file', isKept: true };
   const ownData = [{ ...file, containerId, containerName, projectName: 'shop', serviceName: 'web' }];
-  expect(problemsOf(world, { ownData }).find((one) => one.kind === 'data-outside-volume')?.fix).toMatch(
-    /^in the checkout of shop, .*: flotilla deploy -p shop --volume \/db.json$/,
-  );
+  const fix = () =>
+    problemsOf(world, { ownData }).find((one) => one.kind === 'data-outside-volume')?.fix;
+  // Only a generated file can link a single file.
+  expect(fix()).not.toContain('--volume');
+  world.decide((view) => [
+    patch(get(view, 'project', 'shop'), { configFiles: ['/a/compose.generated.yaml'] }),
+  ]);
+  expect(fix()).toMatch(/^in the checkout of shop, .*: flotilla deploy -p shop --volume \/db.json$/);
 });

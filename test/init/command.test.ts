@@ -3,20 +3,26 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { AppError } from '../../src/base/app-error.ts';
+import { storeLink } from '../../src/cli/application/links.ts';
 import { initCommand } from '../../src/cli/commands/init.ts';
 import { loadProject } from '../../src/deploy/load-project.ts';
+import { sourceFolder } from '../../src/deploy/source-folder.ts';
+import { generate } from '../../src/init/generate.ts';
+import { hasOptionValue } from '../../src/init/handed-file.ts';
 
 function project(files: Record<string, string | Uint8Array>) {
   const cwd = mkdtempSync(join(tmpdir(), 'init-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-  const init = async (...args: string[]) => {
+  const initIn = async (context: object, args: string[]) => {
     let text = '';
     const out = { write: (more) => void (text += more) };
-    await initCommand.run(args, { cwd, env: {}, out, err: out, stdin: { isTTY: false } });
+    await initCommand.run(args, { cwd, env: {}, out, err: out, stdin: { isTTY: false }, ...context });
     return text;
   };
-  return { cwd, init, read: (name: string) => readFileSync(join(cwd, name), 'utf8') };
+  const init = (...args: string[]) => initIn({}, args);
+  return { cwd, init, initIn, read: (name: string) => readFileSync(join(cwd, name), 'utf8') };
 }
 
 const server = { 'package.json': '{"scripts": {"start": "node a.js"}}' };
@@ -87,4 +93,44 @@ test.for([
   const { cwd, init } = project(files);
   await expect(init(...line.split(' '))).rejects.toThrow(text);
   expect(readdirSync(cwd).sort()).toEqual(Object.keys(files).sort());
+});
+
+/** A checkout of `shop`, whose server has generated a file with these options. null: the server can't be reached. */
+function linked(options: object | null) {
+  const { cwd, initIn, read } = project({ ...server, 'a.js': 'process.env.DB_HOST' });
+  const env = { HOME: project({}).cwd };
+  storeLink(env, { directory: cwd, server: null, application: 'shop' });
+  const { compose } = generate(sourceFolder(cwd), { ...options, isOneFile: true, suggest: String });
+  const path = '/shop/compose.generated.yaml';
+  const source = { configFiles: [path], files: { [path]: Buffer.from(compose).toString('base64') } };
+  const call = async () => ({ files: [], options: {}, revision: { source } });
+  const daemon = async () =>
+    options === null
+      ? Promise.reject(new AppError({ code: 'CLI_REMOTE', message: 'no route' }))
+      : { call };
+  return { compose, read, init: (...args: string[]) => initIn({ env, daemon }, args) };
+}
+
+const remembered = { databases: ['postgres'], volumes: ['db.json'], migrateCommand: 'a $B', port: 4000 };
+
+test('in a linked checkout, it writes the file that runs, and keeps its files out of the image', async () => {
+  const { init, read, compose } = linked(remembered);
+  expect(await init()).not.toContain('warning');
+  expect(read('compose.yaml')).toBe(compose.replace(/# inputs.*\n/, ''));
+  expect(read('.dockerignore')).toBe('.dockerignore\ncompose.yaml\ncompose.override.yaml\n');
+  expect([4000, 'a $B', 3000, 'a'].map((one) => hasOptionValue(compose, one))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+});
+
+test('it says what another file than the running one lacks', async () => {
+  expect(await linked(remembered).init('--port', '80')).toMatch(
+    /shop would lose .*DB_HOST, .*the mount "web-app-db.json:.*the command .*"a \$\$B"/,
+  );
+  expect(await linked(null).init()).toMatch(
+    /^warning: .*not the one that shop was deployed with.*no route/,
+  );
 });

@@ -16,7 +16,13 @@ import {
   savedCopiesMax,
   volumesCommand,
 } from '../../model/data/own-data.ts';
-import { keepDataKey, keepsData, writtenPathOf, settingsOwnerOf } from '../../model/generated-keys.ts';
+import {
+  isGeneratedFile,
+  keepDataKey,
+  keepsData,
+  writtenPathOf,
+  settingsOwnerOf,
+} from '../../model/generated-keys.ts';
 import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { nodeGap } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -98,11 +104,11 @@ export function refuseMoreCopies(admitted: Admitted, data: OwnData, found: reado
 }
 
 function appWith(
-  { context, deployment: { project } }: Admitted,
+  { context, deployment: { project, configFiles } }: Admitted,
   found: readonly OwnData[],
 ): AppWithData {
   const isUpload = isLastUploaded(context.queries.record(runRecords, project.name)?.value);
-  return { found, services: project.services, isUpload };
+  return { found, services: project.services, isUpload, isGenerated: isGeneratedFile(configFiles) };
 }
 
 /** Workers and migrations come last, so that a volume gets the files of the server. */

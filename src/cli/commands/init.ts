@@ -1,8 +1,9 @@
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { AppError, messageOf } from '../../base/app-error.ts';
 import { sourceFolder } from '../../deploy/source-folder.ts';
 import { generate, type Generated } from '../../init/generate.ts';
 import { hostPortOf, type NewFile, newFiles } from '../../init/new-files.ts';
+import { asGenerated, lossWarnings } from '../../init/handed-file.ts';
 import { type Folder, portIn } from '../../init/recipe.ts';
 import { unrelatedFile } from '../../init/other-compose.ts';
 import { type AppOptions, mergedAppOptions, wantedDatabases } from '../../model/app-options.ts';
@@ -16,17 +17,22 @@ import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition } from '../define-command.ts';
 import { prompt } from '../prompt.ts';
+import { type Linked, linkedApplication } from './init-linked.ts';
 
 export const initCommand: Definition = defineCommand(
   'init',
   async ({ options }, context) => {
-    const { cwd } = context;
-    const given = { ...mergedAppOptions({}, appOptionsOf({ options }) ?? {}), suggest };
+    const typed = appOptionsOf({ options });
+    const linked = await linkedApplication(context);
+    const cwd = linked?.directory ?? context.cwd;
+    const given = { ...mergedAppOptions(linked?.options ?? {}, typed ?? {}), suggest };
     const folder = sourceFolder(cwd);
-    const name = normalizeName(basename(cwd)) || 'APP';
+    const name = linked?.name ?? (normalizeName(basename(cwd)) || 'APP');
     refuseComposeFile(folder, name, given);
-    let generated = generate(folder, given);
-    if (generated.port === null && context.stdin.isTTY)
+    const running = linked?.file ?? null;
+    const isKept = running !== null && typed === undefined;
+    let generated = isKept ? asGenerated(running, name) : generate(folder, given);
+    if (generated.port === null && context.stdin.isTTY && !isKept)
       generated = generate(folder, { ...given, port: await askForPort(context) });
     if (generated.dockerfile !== null && folder.names(generated.context).includes('Dockerfile'))
       throw usage(
@@ -34,22 +40,27 @@ export const initCommand: Definition = defineCommand(
         'leave out --dir, or move that file away',
       );
     const isDotenvCommitted = folder.text('.env') !== null && (await isCommitted(cwd, '.env'));
-    const { files, warnings } = newFiles(folder, generated, { random: realRandom, isDotenvCommitted });
+    const { files, warnings } = newFiles(folder, generated, {
+      random: realRandom,
+      isDotenvCommitted,
+      isKept,
+    });
+    const losses = running === null ? [] : lossWarnings(running, generated.compose, name);
     await context.out.write(`Found ${generated.title}\n`);
     const present = files.map((one) => one.path).filter((path) => folder.text(path) !== null);
     for (const file of files) {
       write(cwd, file);
       await context.out.write(
-        `${present.includes(file.path) ? 'Added lines to' : 'Created'} ${file.path}\n`,
+        `${present.includes(file.path) ? 'Added lines to' : 'Created'} ${relative(context.cwd, join(cwd, file.path))}\n`,
       );
     }
-    for (const warning of [...warnings, ...generated.warnings])
+    for (const warning of [...warnings, ...generated.warnings, ...losses])
       await context.err.write(`warning: ${warning}\n`);
     const made = files.flatMap(({ path }) => (/(?:Dockerfile|\.yaml)$/.test(path) ? path : []));
-    if (generated.warnings.length > 0)
+    if (generated.warnings.length + losses.length > 0)
       await context.err.write(`Before you run init with other options, remove ${made.join(', ')}\n`);
     const isPublished = files.some((one) => one.path === 'compose.override.yaml');
-    await context.out.write(nextSteps(generated, { name, isPublished }));
+    await context.out.write(nextSteps(generated, { name, isPublished, linked }));
   },
   (command) =>
     declareAppOptions(command).description(
@@ -108,7 +119,11 @@ function write(dir: string, { path, text: content, isSecret }: NewFile): void {
 
 function nextSteps(
   { notes, port }: Generated,
-  { name, isPublished }: { readonly name: string; readonly isPublished: boolean },
+  {
+    name,
+    isPublished,
+    linked,
+  }: { readonly name: string; readonly isPublished: boolean; readonly linked: Linked | null },
 ): string {
   const address = port !== null && isPublished ? `, and open http://localhost:${hostPortOf(port)}` : '';
   const unknown = port === null ? ['The Dockerfile has no EXPOSE, so no port is published.'] : [];
@@ -118,7 +133,7 @@ function nextSteps(
     '',
     `To try it here, run flotilla compose up -d${address}`,
     'To deploy it, and to give it a domain:',
-    '  flotilla deploy',
+    `  flotilla deploy${linked?.needsFileFlag === true ? ' --file compose.yaml' : ''}`,
     `  flotilla domain add DOMAIN${port === null ? ' --port PORT' : ''}`,
     `To deploy each push, commit these files, and run: flotilla git add ${name} URL`,
     '',

@@ -6,9 +6,10 @@ import {
   projectOfKeptChanges,
 } from '../../model/data/own-data.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
+import { isGeneratedFile } from '../../model/generated-keys.ts';
 import { isLastUploaded, runRecords } from '../../model/git.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
-import { allOf, servicesOfProject, tasksOfService } from '../state/view.ts';
+import { allOf, get, servicesOfProject, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { reportsOf } from './nodes.ts';
 import { factsOf } from '../decide/locations/service-facts.ts';
@@ -30,8 +31,9 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
       servicesOfProject(view, projectName).map(({ name, spec }) => [name, spec]),
     );
     const isUpload = isLastUploaded(recordOf(view, runRecords, projectName)?.value);
+    const isGenerated = isGeneratedFile(get(view, 'project', projectName)?.configFiles ?? []);
     // A single file gets its volume from a build, so its command sends the directory where it is typed.
-    const needsCode = isUpload && found.some(({ form }) => form === 'file');
+    const needsCode = isUpload && isGenerated && found.some(({ form }) => form === 'file');
     yield {
       kind: 'data-outside-volume',
       key: `data-outside-volume:${path}`,
@@ -43,7 +45,7 @@ export function* dataOutsideVolumes({ view, reports, ownData: fresh = [] }: Fact
       detail: ownDataText(one),
       fix:
         (needsCode ? `in the checkout of ${projectName}, ` : '') +
-        ownDataAdvice(one, { found, services, isUpload }),
+        ownDataAdvice(one, { found, services, isUpload, isGenerated }),
     };
   }
 }

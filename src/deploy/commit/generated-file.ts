@@ -81,7 +81,7 @@ export async function* withGeneratedFile(
   const lines = [
     `${asksToGenerate(source) || given.dir !== undefined ? '' : 'The project has no compose file. '}Found ${title}`,
     ...notes,
-    'Flotilla has generated this compose file. To keep and change it, run flotilla init:',
+    'Flotilla has generated this compose file. To keep and change it, run flotilla init in a linked checkout:',
     indented(compose, '    '),
   ];
   if (

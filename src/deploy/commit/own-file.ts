@@ -1,7 +1,8 @@
 import { relative } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { isForDevelopment } from '../../init/command.ts';
-import { appOptionRows } from '../../model/app-options.ts';
+import { hasOptionValue } from '../../init/handed-file.ts';
+import { appOptionRows, type AppOptions } from '../../model/app-options.ts';
 import { keepDataKey } from '../../model/generated-keys.ts';
 import { writtenServices } from '../../spec/print/add-to-file.ts';
 import { type Reporting, lastOf } from '../events.ts';
@@ -39,9 +40,13 @@ export async function* withOwnFile(source: ProjectSource, options: RunOptions): 
   const toGenerate = `to generate a compose file instead: ${options.suggest('--file none')}`;
   const applied = ['volumes', 'databases', ...(options.dir === '.' ? [] : ['dir'])];
   if (options.migrateCommand === 'none') applied.push('migrateCommand');
+  // `init` has written the remembered options into its file.
+  const isIgnored = (value: AppOptions[keyof AppOptions]): boolean =>
+    typeof value === 'object' ||
+    (value !== undefined && !texts.some((one) => hasOptionValue(one, value)));
   const warnings = [
     ...appOptionRows
-      .filter(({ key }) => options[key] !== undefined && !applied.includes(key))
+      .filter(({ key }) => !applied.includes(key) && isIgnored(options[key]))
       .map(
         ({ flag }) =>
           `${flag} has no effect, because the project has a compose file; ` +

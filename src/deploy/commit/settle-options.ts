@@ -5,7 +5,7 @@ import { volumePath } from '../../init/steps.ts';
 import { wantedDatabases } from '../../model/app-options.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
-import { isLinkedFile } from '../../model/generated-keys.ts';
+import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
@@ -32,12 +32,19 @@ export async function* withSettledOptions(
   options: Settling,
 ): Reporting<ProjectSource> {
   const { owner, client, workDir, databases = [], suggest } = options;
-  const volumes = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
+  const named = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
   // A preview gets them once its application has run.
-  if (volumes.length + databases.length === 0 || source.projectName !== owner) return source;
+  if (named.length + databases.length === 0 || source.projectName !== owner) return source;
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
       .deployment;
+    // A file that `init` has written keeps the links of the generated one.
+    const linked = Object.values(project.services).flatMap(({ volumes = [] }) =>
+      volumes.map((one) => one.target),
+    );
+    const volumes = named.filter(
+      (one) => !linked.some((target) => target?.endsWith(volumePath(one, '/') + linkedSuffix)),
+    );
     const additions = yield* newDatabases(project, source.override ?? '', options);
     for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
       const service = clientIn(project, owner);

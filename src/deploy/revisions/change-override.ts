@@ -96,7 +96,8 @@ async function* waysBack(
   { former, text }: Readonly<Record<'former' | 'text', string>>,
 ): Reporting {
   for (const { service, host, keys } of droppedRoutes(former, text)) {
-    const { host: _host, port = '', ...others } = keys;
+    const { host: _host, port: written = '', ...others } = keys;
+    const port = String(written);
     // `domain add` would publish a route without its password.
     const way =
       Object.keys(others).length > 0 || `${host}${port}`.includes('$')

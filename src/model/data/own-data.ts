@@ -66,6 +66,8 @@ export type AppWithData = {
   readonly found: readonly OwnData[];
   readonly services?: Readonly<Record<string, Service>>;
   readonly isUpload?: boolean;
+  /** Whether it runs from a generated file. One that `init` has written takes no more options. */
+  readonly isGenerated?: boolean;
 };
 
 /** Says how the data gets into a volume. `isGone`: its container is removed, so a new volume won't get the files. */
@@ -108,10 +110,13 @@ function serverOf({ serviceName }: OwnData, { services }: AppWithData): string {
 }
 
 /** Only a generated Dockerfile can link a single file. */
-function fitsVolume({ path, form, serviceName }: OwnData, { services }: AppWithData): boolean {
+function fitsVolume(
+  { path, form, serviceName }: OwnData,
+  { services, isGenerated }: AppWithData,
+): boolean {
   if (form !== 'file') return form === 'directory';
   const service = services?.[serviceName];
   // A program that replaces its file instead of writing to it also replaces the link.
   const wasLinked = service?.volumes?.some((one) => one.target === path + linkedSuffix) === true;
-  return !wasLinked && service?.build?.dockerfile_inline !== undefined;
+  return !wasLinked && isGenerated !== false && service?.build?.dockerfile_inline !== undefined;
 }

@@ -26,8 +26,10 @@ export const overrideCharsMax: number = 64 * 1024;
 
 /** The commands that change the file by hand. They begin with its present text, which other commands write to. */
 export function overrideEditSteps(project: string): string {
-  const [show, set] = [`show -p ${project} > override.yaml`, `set -p ${project} override.yaml`];
-  return `flotilla override ${show}, edit that file, and then flotilla override ${set}`;
+  return (
+    `flotilla override show -p ${project} > override.yaml, edit that file, ` +
+    `and then flotilla override set -p ${project} override.yaml`
+  );
 }
 
 export const databaseKinds = ['postgres', 'mariadb', 'redis'] as const;
