@@ -159,9 +159,9 @@ async function filesOfOtherNode({
     const shown = mountName(path, loaded.deployment.workingDir);
     remarks.push({
       path,
-      severity: 'error',
-      message: `this machine has no ${shown}, so the mount would lose the files that it has now`,
-      hint: `deploy from a machine that has them; if they should go, create an empty ${shown}`,
+      severity: 'warning',
+      message: `this machine has no ${shown}, so the mount loses the files that it has now`,
+      hint: `to get them back: flotilla compose -p ${loaded.deployment.project.name} rollback`,
     });
   }
   return remarks;

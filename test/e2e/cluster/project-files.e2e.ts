@@ -60,14 +60,15 @@ test('a change of the files is an update, which a rollback reverts', async () =>
   expect(await eventually(printed, (text) => text.includes('one'))).toContain('one\na part\n');
 });
 
-test('a checkout that lacks the mounted files does not take them away', async () => {
+test('a checkout that lacks the mounted files warns, and a rollback brings them back', async () => {
   const bare = join(first.dir, 'bare/shop');
   mkdirSync(bare, { recursive: true });
   writeFileSync(join(bare, 'compose.yaml'), file);
-  await expect(first.ok(['compose', 'up', '-d'], { cwd: bare })).rejects.toThrow(
-    'this machine has no ./web, so the mount would lose the files',
+  expect((await first.run(['compose', 'up', '-d'], { cwd: bare })).stderr).toContain(
+    'this machine has no ./web, so the mount loses the files',
   );
-  expect(await printed()).toContain('one\na part\n');
+  await first.ok(['compose', '-p', 'shop', 'rollback']);
+  expect(await eventually(printed, (text) => text.includes('one'))).toContain('one\na part\n');
 });
 
 test('`down` leaves no files on the other node', async () => {
