@@ -26,7 +26,8 @@ const sql = async (text: string) =>
   (
     await run('exec db sh -c', `PGPASSWORD=$POSTGRES_PASSWORD psql -h $(hostname) -qAt -c "${text}"`)
   ).output.trim();
-const copiedAt = () => ok('volume inspect --format {{.Standby.CopiedAt}} shop_db-data');
+const copiedAt = async () =>
+  (await run('volume inspect --format {{.Standby.CopiedAt}} shop_db-data')).stdout.trim();
 const nodes = async () => {
   const name = await ok('service ps shop_db --filter desired-state=running --format {{.Node}}');
   return workers.toSorted((a, b) => Number(b.name === name) - Number(a.name === name));
@@ -63,7 +64,6 @@ test('a promotion and `status` name a password that only the lost files have', a
   expect(output.match(/does not answer/g)).toHaveLength(1);
   const status = async () => (await run('status shop')).stdout;
   await expect.poll(status, { ...patiently, timeout: 30_000 }).toContain('rejects its password');
-  console.log(output, await status());
   const lines = Array.from(
     (await status()).matchAll(/flotilla (env (?:set|apply) [\w -]*\w)/g),
     (one) => one[1],
@@ -90,7 +90,6 @@ test('a promotion names files of the former version, with a way on', async () =>
     .poll(() => ok(`node ls --format`, '{{.Hostname}} {{.Status}}'), patiently)
     .toContain(`${source.name} Down`);
   const { output } = await run('volume promote --yes shop_db-data');
-  console.log(output);
   expect(output).toContain(
     'give db an image of version 17, and mount its volume at /var/lib/postgresql/data',
   );

@@ -117,6 +117,7 @@ test('`status` says that the files are missing after a container was replaced wi
 
 test('files that each container writes in the same way are kept once', async () => {
   const outputs = [];
+  await ok('deploy -p notes');
   for (const text of ['first', 'same', 'same', 'other']) {
     await inWeb(`echo ${text} >manifest.json`);
     change(`manifest ${outputs.length}`);
