@@ -115,6 +115,7 @@ export type RestoreJob = {
   readonly saved: Deployment;
   /** The variables that get their present values. */
   readonly passwords: Readonly<Record<string, string>>;
+  readonly isDeployed: boolean;
   readonly override: string;
 };
 
@@ -136,4 +137,6 @@ export type RestoredSettings = {
   readonly override: string;
   /** The backup's files, loaded with the present passwords. Absent if none has changed. */
   readonly reloaded?: Omit<Deployment, 'options'>;
+  /** Those files with the present override file. It stands in for an application that is not deployed. */
+  readonly merged: Omit<Deployment, 'options'> | null;
 };

@@ -45,15 +45,23 @@ export async function fitToSettings(
   const saved = { ...backup.deployment, files: {} };
   const found = await read(
     command,
-    { kind: 'restore', projectName: project.name, saved, passwords, override },
+    {
+      kind: 'restore',
+      projectName: project.name,
+      saved,
+      passwords,
+      override,
+      isDeployed: present !== undefined,
+    },
     caller,
   );
   if (found === null) return { backup };
   const next = found.reloaded === undefined ? backup : withPasswords(backup, found.reloaded, passwords);
-  const deployment =
-    present === undefined
-      ? next.deployment
-      : withStandbys(withDomains(withMounts(next, present, found), present, found.hosts), present);
+  const later = present ?? { ...saved, ...found.merged };
+  const deployment = withStandbys(
+    withDomains(withMounts(next, later, found), later, found.hosts),
+    later,
+  );
   // Only an admin may store an override file.
   const isChanged = found.override !== override && !isLimited(caller.user);
   return {

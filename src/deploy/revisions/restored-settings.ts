@@ -1,3 +1,4 @@
+import { nullIfRefused } from '../../base/app-error.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
 import { mountEndsIn, withDatabasesOf, withRemovedDatabases } from '../../spec/print/edit-databases.ts';
@@ -12,6 +13,7 @@ export async function restoredSettings({
   saved,
   passwords,
   override,
+  isDeployed,
 }: RestoreJob): Promise<RestoredSettings> {
   const savedOverride = (saved.loadedFrom && overrideIn(saved.loadedFrom)) ?? '';
   return {
@@ -19,13 +21,16 @@ export async function restoredSettings({
     mountEnds: Object.keys(saved.project.services).map((name) => [name, mountEndsIn(override, name)]),
     // An application without an override file gets the whole file of the backup.
     override: override && withDatabasesOf(withRemovedDatabases(override, savedOverride), savedOverride),
-    ...(Object.keys(passwords).length > 0 && { reloaded: await withPasswords(saved, passwords) }),
+    ...(Object.keys(passwords).length > 0 && { reloaded: await reload(saved, passwords) }),
+    // The override file may need a service or a variable that the backup lacks.
+    merged: isDeployed ? null : await reload(saved, passwords, override).catch(nullIfRefused),
   };
 }
 
-async function withPasswords(
+async function reload(
   saved: Deployment,
   passwords: RestoreJob['passwords'],
+  override?: string,
 ): Promise<Omit<Deployment, 'options'>> {
   const { stored, shadowed, isStack } = saved.loadedFrom ?? {};
   const values = Object.entries({ ...shadowed, ...stored, ...passwords });
@@ -33,6 +38,7 @@ async function withPasswords(
     cwd: '/',
     env: {},
     projectName: saved.project.name,
+    override,
     variables: Object.fromEntries(values.map(([name, value]) => [name, { value }])),
   });
   const options = { services: [], isStack, contents: { withDependencies: true } };

@@ -106,6 +106,14 @@ export const steps: Readonly<Record<string, Step>> = {
     needs: [canApply, ({ app }) => app.model.backup !== undefined],
   },
   ...Object.fromEntries(recoveries),
+  'down-and-restore': {
+    take: async (story, user) => {
+      const context = isOnLaptop(user) ? ['--context', user.app.host] : [];
+      await story.typeExactly(user, [...context, 'compose', '-p', user.app.name, 'down']);
+      await database.restore(story, user);
+    },
+    needs: [({ app }) => app.model.backup !== undefined],
+  },
   'step-after': { take: returns.stepAfter },
 };
 
@@ -158,7 +166,7 @@ export function returnsOf(seed: number): Turn[] {
     ['backup', 'store-backup'],
   );
   const recovery = [older, ...changes(3), newer, ...changes(pick(0, 1)), pick(...recoveries)[0]];
-  const restore = [...changes(4), 'restore'];
+  const restore = [...changes(4), pick('restore', 'restore', 'down-and-restore')];
   const way = role === 'admin' ? restore : pick(restore, recovery);
   const after = pick(['step-after', 'rollback'], ['rollback']);
   const names = ['deploy', 'account', ...changes(1), 'backup', ...way, ...after, 'step-after'];
