@@ -157,7 +157,10 @@ test('a refusal names the service, and the second attempt repeats no warning', a
 const localFile = (image: string, more = '') =>
   `services: {web: {image: '${image}', command: sleep 1d, stop_signal: KILL${more}}}`;
 const deployIn = async (cwd: string, env = {}) => {
-  const { stdout, stderr } = await world.run('deploy -p local'.split(' '), { cwd, env });
+  const { stdout, stderr } = await world.run('deploy -p local'.split(' '), {
+    cwd,
+    env: { DOCKER_HOST: undefined, ...env },
+  });
   return stdout + stderr;
 };
 
@@ -174,15 +177,13 @@ test('a first deployment on the laptop says how to remove it there, and a deploy
 }, 120_000);
 
 test('of two deployments at once, the first says that it was overtaken', async () => {
-  const slow = world.project({
-    'compose.yaml': localFile('local-web', ', build: .'),
-    Dockerfile: 'FROM busybox\nRUN sleep 600',
-  });
+  const check = ", healthcheck: {test: 'false', start_period: 10m}";
+  const slow = world.project({ 'compose.yaml': localFile('busybox', check) });
   const first = deployIn(slow);
   await expect
-    .poll(async () => (await world.run('git logs local'.split(' '))).stdout, { timeout: 60_000 })
-    .toContain('sleep 600');
-  writeFileSync(join(slow, 'compose.yaml'), localFile('busybox'));
+    .poll(async () => (await world.ok(['ps'])).stdout, { timeout: 60_000 })
+    .toMatch(/starting.*local-web/);
+  writeFileSync(join(slow, 'compose.yaml'), localFile('busybox', ', labels: [second]'));
   expect(await deployIn(slow)).toContain('Deployed local');
   expect(await first).toContain('was overtaken by a newer one');
 }, 120_000);
