@@ -1,6 +1,5 @@
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { sortDiagnostics } from '../base/diagnostic.ts';
-import { withRoutePorts } from '../model/ingress/routes.ts';
 import { findContradictions } from './consistency/consistency.ts';
 import { checkOwnKeys } from './consistency/own-keys.ts';
 import { findSamePorts } from './consistency/same-ports.ts';
@@ -221,7 +220,6 @@ function typed(
     salvage(session, model);
     everything = typeProject(model, projectName, report);
   }
-  everything = withRoutePorts(everything);
   const profiles = [
     ...(input.profiles ?? []),
     ...[...(input.named ?? []), ...(input.services ?? [])].flatMap(

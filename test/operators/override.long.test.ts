@@ -54,7 +54,7 @@ describe('a domain that a command adds', () => {
   test('outlasts deployments of the files, until a command removes it', async () => {
     const { run, write, routes, attempt } = await shop();
     await run('ingress add app https://Shop.localhost/');
-    expect(await run('override show app')).toContain('- {host: shop.localhost}');
+    expect(await run('override show app')).toContain('- {host: shop.localhost, port: 3000}');
     write({ web: { ...web, environment: { NEW: '1' } } });
     expect(await run('compose up -d')).not.toContain('off the air');
     expect(await run('compose config')).toContain('shop.localhost');
@@ -68,7 +68,7 @@ describe('a domain that a command adds', () => {
   });
 
   test('follows the port that its service exposes, unless it was given one', async () => {
-    const { run, write, routes, attempt } = await shop();
+    const { run, write, routes } = await shop();
     await run('domain add app shop.localhost --port 3000');
     await run('domain add app shop.localhost');
     await run('domain add app fixed.localhost --port 3000');
@@ -77,8 +77,16 @@ describe('a domain that a command adds', () => {
     expect(routes()).toEqual(['shop.localhost web:80', 'fixed.localhost web:3000']);
     await run('rollback -p app');
     expect(routes()).toEqual(['shop.localhost web:3000', 'fixed.localhost web:3000']);
-    write({ web: { ...web, expose: ['9090', '3000'] } });
-    expect(await attempt('compose up -d')).toMatch(/^(?!ok)[^]*port must be a number/);
+    await run('domain rm app fixed.localhost');
+    for (const [expose, port] of [
+      [['81'], 81],
+      [['9090', '3000'], 3000],
+      [[], 3000],
+    ]) {
+      write({ web: { ...web, expose } });
+      await run('compose up -d');
+      expect(routes()).toEqual([`shop.localhost web:${port}`]);
+    }
   });
 
   test('is named before a new file drops it, with the way to get it back', async () => {

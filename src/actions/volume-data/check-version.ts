@@ -2,6 +2,7 @@ import { AppError } from '../../base/app-error.ts';
 import { officialTagOf } from '../../cluster/decide/harms/other-versions.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { addedDatabaseOf } from '../../model/data/added-database.ts';
+import { overrideEditSteps } from '../../model/revisions/override.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Command } from '../data-steps/command.ts';
 import { readPostgresVersions } from '../projects/harm-facts.ts';
@@ -71,8 +72,8 @@ export async function warnOfOtherVersion(
       code: 'CLUSTER_DATABASE_VERSION',
       message:
         `${name} runs PostgreSQL ${own}, which can't read these files of version ${version}. ` +
-        `Edit the output of \`flotilla override show -p ${projectName}\`: give ${name} an image of version ${version}, ` +
-        `and mount its volume at ${target}. Then run \`flotilla override set -p ${projectName} FILE\``,
+        `In the override file, give ${name} an image of version ${version}, and mount its volume at ${target}: ` +
+        overrideEditSteps(projectName),
     });
   }
 }

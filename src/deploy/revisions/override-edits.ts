@@ -104,11 +104,11 @@ function hostOf(given: string): string {
   );
 }
 
-/** What is not given has to follow from the files without doubt. A route needs no port if its service exposes just that one. */
+/** What is not given has to follow from the files without doubt. */
 async function targetOf(
   given: { readonly service?: string | undefined; readonly port?: number | undefined },
   { projectName, loadRunning, exposedPorts }: Present,
-): Promise<{ readonly service: string; readonly port: number | undefined }> {
+): Promise<{ readonly service: string; readonly port: number; readonly isFollowing: boolean }> {
   const services = (await loadRunning())?.services ?? null;
   checkServiceNames(
     services && Object.keys(services),
@@ -136,7 +136,7 @@ async function targetOf(
   const ports = named.length > 0 ? named : [...new Set(await exposedPorts?.(service))];
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
   const isExposed = String(exposedPortsOf(services?.[service] ?? {})) === String(port);
-  if (port !== undefined) return { service, port: given.port ?? (isExposed ? undefined : port) };
+  if (port !== undefined) return { service, port, isFollowing: isExposed && given.port === undefined };
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',
     message: `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,

@@ -54,12 +54,14 @@ export function exposedPortsOf({ expose = [] }: Pick<Service, 'expose'>): number
   return [...new Set(expose.flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? []).map(Number))];
 }
 
-/** Gives each route without a port the only one that its service exposes, so that the port can change with the code. */
-export function withRoutePorts(project: Project): Project {
+/** Gives the routes of these hosts the only port that their service exposes, so that it can change with the code. */
+export function withExposedPorts(project: Project, hosts: readonly string[]): Project {
   const services = Object.entries(project.services).map(([name, spec]): [string, Service] => {
     const [given, [port, another]] = [spec['x-ingress'], exposedPortsOf(spec)];
     if (!Array.isArray(given) || port === undefined || another !== undefined) return [name, spec];
-    const routes = given.map((one) => (isRecord(one) && !('port' in one) ? { ...one, port } : one));
+    const routes = given.map((one) =>
+      isRecord(one) && hosts.includes(String(one['host'])) ? { ...one, port } : one,
+    );
     return [name, { ...spec, 'x-ingress': routes }];
   });
   return { ...project, services: Object.fromEntries(services) };
@@ -225,9 +227,7 @@ function readPort(value: unknown, refuse: Refuse): number {
     ['port'],
     value,
     'a number from 1 to 65535',
-    value === undefined
-      ? 'add `port:`, as flotilla domain add HOST --port PORT does, or name just one port in `expose`'
-      : 'name only the port that the container listens on',
+    'name only the port that the container listens on',
   );
   return 0;
 }

@@ -2,17 +2,25 @@ import { type Document, isMap, isSeq, type YAMLMap } from 'yaml';
 import type { JsonRecord } from '../../base/record.ts';
 import { editableDocument } from './editable-document.ts';
 
-type Route = { readonly service: string; readonly host: string; readonly port: number | undefined };
+/** `isFollowing`: the port is a guess, and gives way to the one that the service exposes. */
+type Route = {
+  readonly service: string;
+  readonly host: string;
+  readonly port: number;
+  readonly isFollowing?: boolean;
+};
 
 type WrittenRoute = { readonly service: string; readonly host: string; readonly keys: JsonRecord };
 
 const routesKey = 'x-ingress';
+/** NOTE: stored override files have this comment, so it must never change. */
+const followingNote = ' While this comment is here, the port follows `expose`.';
 
 /**
  * Adds a route to the text of a compose file, or gives the host's only route another port. Comments and all else stay.
  * null: the text has errors, the host has other routes, or the place of the route is an alias.
  */
-export function withRoute(text: string, { service, host, port }: Route): string | null {
+export function withRoute(text: string, { service, host, port, isFollowing }: Route): string | null {
   const document = editableDocument(text);
   if (document.errors.length > 0) return null;
   document.contents ??= document.createNode({});
@@ -28,11 +36,12 @@ export function withRoute(text: string, { service, host, port }: Route): string 
   }
   if (!isSeq(parent)) return null;
   const [known, another] = routesIn(document).filter((one) => isOfHost(one, host));
-  if (known === undefined) parent.add(document.createNode({ host, port }, { flow: true }));
-  else if (another === undefined && isMap(known) && parent.items.includes(known)) {
-    if (port === undefined) known.delete('port');
-    else known.set('port', port);
-  } else return null;
+  const route = known ?? document.createNode({ host }, { flow: true });
+  if (known === undefined) parent.add(route);
+  if (another !== undefined || !isMap(route) || !parent.items.includes(route)) return null;
+  route.set('port', port);
+  if (isFollowing === true || route.comment === followingNote)
+    route.comment = isFollowing === true ? followingNote : null;
   return printed(document);
 }
 
@@ -53,6 +62,13 @@ export function withoutHost(text: string, host: string): string | null {
 export function hostsIn(text: string): string[] {
   return routesIn(editableDocument(text)).flatMap((one) =>
     isMap(one) ? String(one.get('host')).toLowerCase() : [],
+  );
+}
+
+/** The hosts whose routes follow the port that their service exposes. */
+export function followingHostsIn(text: string): string[] {
+  return routesIn(editableDocument(text)).flatMap((one) =>
+    isMap(one) && one.comment === followingNote ? String(one.get('host')) : [],
   );
 }
 
