@@ -20,3 +20,12 @@ export function innerKeyWords(steps: Steps): string {
   if (at < 0) return steps.join('.');
   return `${steps.slice(at + 1).join('.') || 'an item'} in ${innerKeyWords(steps.slice(0, at))}`;
 }
+
+/** The same key for programs: `services.web.ports[0].protocol`. */
+export function pathText(path: Steps): string {
+  return path.reduce<string>(
+    (text, step) =>
+      typeof step === 'number' ? `${text}[${step}]` : text === '' ? step : `${text}.${step}`,
+    '',
+  );
+}

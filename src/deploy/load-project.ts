@@ -2,17 +2,13 @@ import { keyWords } from '../base/key-words.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { nearestWord } from '../base/nearest.ts';
-import { withOneDataMount } from '../model/data/added-database.ts';
 import type { Deployment } from '../model/deployment.ts';
 import { withSharedSettings } from '../model/generated-keys.ts';
-import { withExposedPorts } from '../model/ingress/routes.ts';
 import type { Project, Service } from '../model/project.ts';
 import { selectedServices } from '../graph/selection.ts';
 import { serviceHash } from '../spec/hash.ts';
 import type { Loaded } from '../spec/input.ts';
 import { load } from '../spec/load.ts';
-import { databasesIn } from '../spec/print/edit-databases.ts';
-import { followingHostsIn } from '../spec/print/edit-routes.ts';
 import { parentInName } from '../model/confine/names.ts';
 import { dirVariable, hostVariable, isPreview } from '../model/git-previews.ts';
 import type { Reporting } from './events.ts';
@@ -126,8 +122,11 @@ export async function* loadProject(
     (one) => source.isOfRevision !== true || one.file === overridePath || one.fact !== undefined,
   );
   if (news.length > 0) yield { kind: 'diagnostics', ...withSources(news, reader) };
+  const merged = source.override
+    ? (await import('./added-parts.ts')).withAddedParts(loaded.project, source.override)
+    : loaded.project;
   const inFiles = withoutServices(
-    withSharedSettings(withAddedParts(loaded.project, source.override)),
+    withSharedSettings(merged),
     source.leftOut?.filter((one) => !named.includes(one)),
   );
   const checkoutDir = source.checkoutDir ?? source.revision?.source.checkoutDir;
@@ -203,13 +202,6 @@ export async function* loadProject(
     inactiveServices: loaded.disabledServices,
     found: { ...found, profiles: loaded.profiles },
   };
-}
-
-/** Fits the database and the domains that commands have put into the override file to the other files. */
-function withAddedParts(project: Project, override = ''): Project {
-  if (override === '') return project;
-  const routed = withExposedPorts(project, followingHostsIn(override));
-  return databasesIn(override).includes('postgres') ? withOneDataMount(routed) : routed;
 }
 
 /** A preview has the override file of its application, without the values of production. */

@@ -191,7 +191,7 @@ describe('copies', () => {
 test.for([
   ['their data', '', []],
   ['nothing', 'shop_data.replaced-2026-03-01-abc123', ['keep node1']],
-])(
+] as const)(
   'after a restore, the copy is only kept if the former files had lost data: they have %s',
   async ([, lost, kept]) => {
     const { nodes, standbys, decide, store } = await setUp({ every: '1h' });

@@ -82,7 +82,7 @@ describe('a domain that a command adds', () => {
       [['81'], 81],
       [['9090', '3000'], 3000],
       [[], 3000],
-    ]) {
+    ] as const) {
       write({ web: { ...web, expose } });
       await run('compose up -d');
       expect(routes()).toEqual([`shop.localhost web:${port}`]);

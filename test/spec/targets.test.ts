@@ -1,12 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { supportPage } from '../../build/support-page.ts';
-import {
-  checkSupport,
-  pathText,
-  supportDiagnostics,
-  supportRows,
-} from '../../src/model/support/check.ts';
+import { checkSupport, supportDiagnostics, supportRows } from '../../src/model/support/check.ts';
+import { pathText } from '../../src/base/key-words.ts';
 import type { Project, Service } from '../../src/model/project.ts';
 import { composeSchema } from '../../src/spec/generated/compose-schema.js';
 import { resolveSchema } from '../../src/spec/schema/schema.ts';

@@ -1,4 +1,4 @@
-import { keyWords } from '../../base/key-words.ts';
+import { keyWords, pathText } from '../../base/key-words.ts';
 import { join, resolve } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
@@ -6,7 +6,6 @@ import { readBoundFiles } from '../../deploy/bound-files.ts';
 import { loadProject } from '../../deploy/load-project.ts';
 import { withSources } from '../../deploy/project-error.ts';
 import { convertProject } from '../../kubernetes/convert.ts';
-import { pathText } from '../../model/support/check.ts';
 import { printValueYaml } from '../../spec/print/yaml.ts';
 import type { CliContext } from '../context.ts';
 import { followDeploy } from '../follow-deploy.ts';

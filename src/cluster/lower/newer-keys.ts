@@ -1,7 +1,8 @@
 import { parseStrict } from '../../base/shape.ts';
 import type { Service } from '../../model/project.ts';
 import { serviceShape } from '../../model/project-shape.ts';
-import { checkSupport, pathText, supportRows } from '../../model/support/check.ts';
+import { checkSupport, supportRows } from '../../model/support/check.ts';
+import { pathText } from '../../base/key-words.ts';
 
 /** NOTE: not the rules for values: an earlier version may have accepted more of them. */
 const unsupported: ReadonlySet<unknown> = new Set(

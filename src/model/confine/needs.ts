@@ -1,7 +1,7 @@
 import type { Project } from '../project.ts';
 import { isOnBridge } from '../services/service-kinds.ts';
 import { defaultNetwork } from '../standalone.ts';
-import { pathText } from '../support/check.ts';
+import { pathText } from '../../base/key-words.ts';
 import { verdicts } from './keys.ts';
 import type { Place, Rule, Wanted } from './values.ts';
 import { scopedName } from '../services/names.ts';

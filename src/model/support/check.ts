@@ -1,4 +1,4 @@
-import { innerKeyWords, keyWords } from '../../base/key-words.ts';
+import { innerKeyWords, keyWords, pathText } from '../../base/key-words.ts';
 import { configKeysOf, secretKeysOf } from '../ingress/routes.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Project, Service } from '../project.ts';
@@ -85,15 +85,6 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
         };
     }
   });
-}
-
-/** `services.web.ports[0].protocol`. */
-export function pathText(path: readonly (string | number)[]): string {
-  return path.reduce<string>(
-    (text, step) =>
-      typeof step === 'number' ? `${text}[${step}]` : text === '' ? step : `${text}.${step}`,
-    '',
-  );
 }
 
 /** `service web: protocol in ports`. */

@@ -1,5 +1,4 @@
-import { keyWords } from '../../base/key-words.ts';
-import { pathText } from '../../model/support/check.ts';
+import { keyWords, pathText } from '../../base/key-words.ts';
 import { nearestWord } from '../../base/nearest.ts';
 import { isRecord } from '../../base/record.ts';
 import { resolveSchema, schemaOfKey, typesOf } from './schema.ts';
