@@ -1,4 +1,5 @@
 import { closedPortFix } from '../../model/ingress/closed-port.ts';
+import { isRouted } from '../../model/ingress/routes.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { ManagerContext } from '../context.ts';
 
@@ -23,6 +24,36 @@ export function misplacedListeners(context: ManagerContext, scope: Scope): Chang
       ? `${serviceName} gets no requests${closedPort.isAdded === true ? ` on port ${closedPort.port}` : ''} yet; if that lasts, ${fix}`
       : [];
   });
+  return Array.from(new Set(texts), (message) => ({
+    kind: 'warning',
+    code: 'INGRESS_PORT_CLOSED',
+    message,
+  }));
+}
+
+/** Warns of the services on this node that listen, but on none of their published ports. A route has its own check. */
+export function unreachedServices(
+  { queries, engine }: ManagerContext,
+  projectName: string,
+): ChangeEvent[] {
+  const texts = queries
+    .tasks(projectName)
+    .flatMap(({ serviceId, serviceName, containerId, ports, desired }) => {
+      const targets = ports.flatMap((one) => (one.protocol === 'tcp' ? one.containerPort : []));
+      const isChecked = isRouted(queries.get('service', serviceId) ?? undefined);
+      if (
+        desired !== 'running' ||
+        targets.length === 0 ||
+        isChecked ||
+        engine.containers.get(containerId) === null
+      )
+        return [];
+      const { open, local } = engine.containers.listeningPorts(containerId);
+      const instead = [...open, ...local.map((one) => `localhost:${one}`)].join(' and ');
+      return instead === '' || open.some((one) => targets.includes(one))
+        ? []
+        : `the published port of ${serviceName} leads to port ${targets[0]}, but it only listens on ${instead} so far`;
+    });
   return Array.from(new Set(texts), (message) => ({
     kind: 'warning',
     code: 'INGRESS_PORT_CLOSED',

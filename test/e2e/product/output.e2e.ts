@@ -176,6 +176,22 @@ test('a first deployment on the laptop says how to remove it there, and a deploy
   expect(await deployIn(cwd)).toContain('check that the registry has this tag');
 }, 120_000);
 
+test('a run says that a service listens elsewhere than on its published port', async () => {
+  const deployWith = (address: string) =>
+    deployIn(
+      world.project({
+        'compose.yaml': localFile('busybox', ", ports: ['18466:80']").replace(
+          'sleep 1d',
+          `httpd -f -p ${address}`,
+        ),
+      }),
+    );
+  expect(await deployWith('127.0.0.1:80')).toContain(
+    'leads to port 80, but it only listens on localhost:80',
+  );
+  expect(await deployWith('80')).not.toContain('warning');
+}, 120_000);
+
 test('of two deployments at once, the first says that it was overtaken', async () => {
   const check = ", healthcheck: {test: 'false', start_period: 10m}";
   const slow = world.project({ 'compose.yaml': localFile('busybox', check) });

@@ -2,7 +2,7 @@ import type { ChangeEvent } from '../../../model/progress.ts';
 import { standbyKey } from '../../../model/standby/policy.ts';
 import { routeEvents } from '../../ingress/in-deployments.ts';
 import { trafficWarnings } from '../../networks/traffic.ts';
-import { closedPortWarnings } from '../closed-ports.ts';
+import { closedPortWarnings, unreachedServices } from '../closed-ports.ts';
 import { awaitRoutedPorts, follow } from '../follow-change.ts';
 import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
@@ -79,8 +79,10 @@ async function keptImages({ keepImages }: Applied): Promise<Events> {
 }
 
 /** Names the tags that have given a run another image, for example because another application has pulled them. */
-function movedTags({ context: { queries }, deployment: { project, commit }, before }: Applied): Events {
-  const former = commit === undefined || before === null ? {} : versionsOf(queries.view(), before);
+function movedTags({ context: { queries }, deployment, before }: Applied): Events {
+  const { project, commit, redeploy, restoredFrom } = deployment;
+  const isRun = commit !== undefined && redeploy === undefined && restoredFrom === undefined;
+  const former = isRun && before !== null ? versionsOf(queries.view(), before) : {};
   const moved = queries.services(project.name).flatMap(({ name, spec, image }) => {
     const had = former[name];
     const isOther = had?.image != null && image != null && had.image.id !== image.id;
@@ -134,7 +136,8 @@ function routes({ context, caller, deployment }: Applied): Events {
 function routedPorts(applied: Applied): Events | Promise<Events> {
   const { context, caller, deployment, goal, timeoutMs = null } = applied;
   const services = startedNames(applied);
-  if (deployment.options.isAtomic === true || services.size === 0) return [];
+  if (services.size === 0) return [];
+  if (deployment.options.isAtomic === true) return unreachedServices(context, deployment.project.name);
   if (goal !== 'healthy') {
     const scope = { projectName: deployment.project.name, services: [...services] };
     return closedPortWarnings(context, scope, caller.signal);
