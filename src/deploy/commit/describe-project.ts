@@ -1,6 +1,7 @@
 import type { Client } from '../../api/client.ts';
 import { optionCommand } from '../../model/app-options.ts';
 import { databasesInMemory } from '../../model/data/database-server.ts';
+import { isGeneratedFile } from '../../model/generated-keys.ts';
 import { publicDatabase } from '../../model/data/public-database.ts';
 import type { CommitJob } from '../../model/git.ts';
 import { namesIn } from '../../os/compose-host.ts';
@@ -38,7 +39,7 @@ export async function* describeProject(
   for (const message of droppedInputs(job, loaded)) yield { kind: 'warning', message };
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
-  if (override === undefined) return;
+  if (override === undefined || isGeneratedFile(configFiles)) return;
   const update = optionCommand(job, `--file ${files[0]}`);
   if (!files.includes(override))
     yield {

@@ -38,7 +38,7 @@ ${more}`,
 test('a one-line change takes at most 20 lines, without the generated file, and warns once', async () => {
   await needDebian('haproxy=haproxy');
   for (const line of ['pull redis', 'tag redis redis:8']) await world.ok(line.split(' '));
-  notes = laptopOf(world, 'notes', { Dockerfile, 'main.sh': server, '.env.example': 'MAIL_URL=\n' });
+  notes = laptopOf(world, 'notes', { Dockerfile, 'main.sh': server, '.env.example': 'MAIL_URL=\n', 'compose.override.yaml': 'services: {}' });
   expect(await notes.ok('deploy --with redis --migrate-command true')).toContain('    services:');
   await notes.ok('domain add notes.localhost');
   notes.write({ 'main.sh': `${server} # two` });
@@ -46,7 +46,7 @@ test('a one-line change takes at most 20 lines, without the generated file, and 
   const output = await notes.ok('deploy');
   const lines = output.trimEnd().split('\n');
   expect(lines.filter((one) => !/^\w+ \[\d/.test(one)).length).toBeLessThanOrEqual(20);
-  expect(output).not.toContain('services:');
+  expect(output).not.toMatch(/services:|is left out/);
   expect(warningsIn(output)).toEqual([expect.stringContaining('MAIL_URL')]);
   expect(warningsIn(dry)).toEqual(warningsIn(output));
   expect(dry).toMatch(/can't know whether the build gives .*web/);
