@@ -155,3 +155,13 @@ test("a deployer's options add a volume to the override file, but no path of the
     expect((await world.run(['deploy', '--volume', path], asPipeline())).code).not.toBe(0);
   expect(await ok('override show shop')).toBe(stored);
 }, 180_000);
+
+test('a deployer is told to ask an admin for a domain', async () => {
+  const cwd = world.project({ 'compose.yaml': "services: {web: {image: busybox, command: 'true'}}" });
+  const own = (await ok('user create docs --role deployer --project docs -q')).trim();
+  const { stdout } = await world.ok('deploy -p docs'.split(' '), {
+    cwd,
+    env: { FLOTILLA_ACCESS_TOKEN: own },
+  });
+  expect(stdout).toContain('To give it an address, ask an admin');
+}, 120_000);

@@ -38,7 +38,12 @@ ${more}`,
 test('a one-line change takes at most 20 lines, without the generated file, and warns once', async () => {
   await needDebian('haproxy=haproxy');
   for (const line of ['pull redis', 'tag redis redis:8']) await world.ok(line.split(' '));
-  notes = laptopOf(world, 'notes', { Dockerfile, 'main.sh': server, '.env.example': 'MAIL_URL=\n', 'compose.override.yaml': 'services: {}' });
+  notes = laptopOf(world, 'notes', {
+    Dockerfile,
+    'main.sh': server,
+    '.env.example': 'MAIL_URL=\n',
+    'compose.override.yaml': 'services: {}',
+  });
   expect(await notes.ok('deploy --with redis --migrate-command true')).toContain('    services:');
   await notes.ok('domain add notes.localhost');
   notes.write({ 'main.sh': `${server} # two` });
@@ -156,22 +161,18 @@ test('a refusal names the service, and the second attempt repeats no warning', a
 
 const localFile = (image: string, more = '') =>
   `services: {web: {image: '${image}', command: sleep 1d, stop_signal: KILL${more}}}`;
-const deployIn = async (cwd: string, env = {}) => {
+const deployIn = async (cwd: string) => {
   const { stdout, stderr } = await world.run('deploy -p local'.split(' '), {
     cwd,
-    env: { DOCKER_HOST: undefined, ...env },
+    env: { DOCKER_HOST: undefined },
   });
   return stdout + stderr;
 };
 
-test('a first deployment on the laptop says how to remove it there, and a deployer is sent to an admin', async () => {
+test('a first deployment on the laptop says how to remove it there, and a missing tag is named', async () => {
   await world.ok('context create live --docker host=ssh://server'.split(' '));
   const cwd = world.project({ 'compose.yaml': localFile('busybox') });
   expect(await deployIn(cwd)).toMatch(/To remove it here: .*app rm -p local\nTo deploy to live instead/);
-  const token = await world.ok('user create ci --role deployer --project local -q'.split(' '));
-  expect(await deployIn(cwd, { FLOTILLA_ACCESS_TOKEN: token.stdout.trim() })).toContain(
-    'To give it an address, ask an admin',
-  );
   writeFileSync(join(cwd, 'compose.yaml'), localFile('api-web:missing'));
   expect(await deployIn(cwd)).toContain('check that the registry has this tag');
 }, 120_000);
