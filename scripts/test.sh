@@ -54,8 +54,7 @@ suite() {  # suite NAME COMMAND…: runs a vitest command, and adds its counts
 count() {  # count NAME <OUTPUT
   local name=$1 lines
   cat >"$COUNTS/output"
-  # The summary has a line of its own for missing sets.
-  grep '^SKIPPED ' "$COUNTS/output" | grep -v 'set CASES=DIR$' >>"$COUNTS/all-skipped"
+  grep '^SKIPPED ' "$COUNTS/output" >>"$COUNTS/all-skipped"
   if [[ $(tail -1 "$COUNTS/output") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
     add "$name" "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
     [ "${BASH_REMATCH[2]}" -gt 0 ] || return 0
@@ -100,9 +99,11 @@ left_out() {  # prints how many long tests CI has added, and the first of those 
 # These runs are short here; their own make targets run them for longer.
 long_suite() {
   ! is_due wal-crash || counted 'log under kill -9' wal-crash KILLS=10
+  ! is_due chaos || with_containers counted 'managers under faults' chaos EPISODES=6
+  # The summary names the missing sets.
+  [ -d "${CASES:-}" ] || return 0
   ! is_due raft-vectors || counted 'cases of the consensus core' raft-vectors
   ! is_due conformance || counted 'cases of the Compose language' conformance
-  ! is_due chaos || with_containers counted 'managers under faults' chaos EPISODES=6
 }
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
@@ -114,8 +115,14 @@ in_idle_time() {
   if has_checks; then
     for target in "${checks[@]}"; do idle "$target" && touch "$COUNTS/$target.passed"; done
   fi
-  ! is_due sim-operators || idle sim-operators SEEDS=100
-  ! is_due sim || idle sim SEEDS="${SEEDS:-300}"
+  [ "$SUITE" != short ] || return 0
+  # Each simulation plays one seed in any case, because its stand-ins break when a module moves.
+  local operators=1 clusters=1
+  ! is_due sim-operators || operators=100
+  ! is_due sim || clusters=${SEEDS:-300}
+  idle sim-operators SEEDS=$operators
+  idle sim SEEDS="$clusters"
+  for target in sim-deployments sim-mounts; do idle $target SEEDS=1; done
   ! is_due mutations || idle mutations SEEDS=5
 }
 
@@ -128,9 +135,12 @@ count_checks() {  # each counts as one test
 }
 
 count_simulations() {
-  shown() { cat "$COUNTS/$2" && count "$1" <"$COUNTS/$2"; }
-  ! is_due sim-operators || shown 'simulated operators' sim-operators
-  ! is_due sim || shown 'simulated clusters' sim
+  shown() { tail -40 "$COUNTS/$2" && count "$1" <"$COUNTS/$2"; }
+  [ "$SUITE" != short ] || return 0
+  shown 'simulated operators' sim-operators
+  shown 'simulated clusters' sim
+  shown 'simulated deployments' sim-deployments
+  shown 'simulated mounts' sim-mounts
   ! is_due mutations || shown 'known mistakes' mutations
 }
 

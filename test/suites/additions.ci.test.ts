@@ -23,21 +23,34 @@ test('the table has a row for each module, and only names what exists', () => {
   expect(new Set(inScript)).toEqual(new Set(simulations));
 });
 
+test('a change of the source can have CI choose or name every long file', () => {
+  const { chosen, leftOut } = additionsOf(sources, files);
+  expect(long.filter((file) => ![...chosen, ...leftOut].includes(file))).toEqual([]);
+});
+
+test("a change to a feature runs that feature's own end-to-end test first", () => {
+  const changed = ['src/actions/databases/upgrade.ts', ...long.slice(0, 9)];
+  expect(additionsOf(changed, files).chosen[0]).toBe('test/e2e/product/database-upgrade.e2e.ts');
+  for (const [glob, tests] of Object.entries(testsOfFolders))
+    if (tests.some((one) => one.startsWith('e2e/')))
+      expect(additionsOf([`${foldersOf(glob)[0]}/a.ts`], files).chosen[0], glob).toMatch(/\.e2e\.ts$/);
+});
+
 test('a change gets the tests of its folder, and no others', () => {
   expect(additionsOf(['src/kubernetes/a.ts', 'src/net/README.md', 'docs/logs.md'], files)).toEqual({
-    chosen: ['test/kubernetes/convert.long.test.ts', 'test/e2e/kubernetes/manifests.e2e.ts'],
+    chosen: ['test/e2e/kubernetes/manifests.e2e.ts', 'test/kubernetes/convert.long.test.ts'],
     leftOut: [],
   });
   expect(additionsOf(['src/raft/a.ts'], files).chosen).toContain('sim');
 });
 
-test('a new test file comes first, and a folder with many tests leaves time for another', () => {
+test('a new test file comes second, and a folder with many tests leaves time for another', () => {
   const added = 'test/e2e/new.e2e.ts';
   const { chosen } = additionsOf(
     ['src/cli/a.ts', 'src/cli/b.ts', 'src/signing/a.ts', added],
     [...files, added],
   );
-  expect(chosen[0]).toBe(added);
+  expect(chosen[1]).toBe(added);
   expect(chosen).toContain('test/e2e/images/signatures.e2e.ts');
 });
 

@@ -2,15 +2,20 @@ import { type Additions, additionsOf } from './additions.ts';
 import { changedFiles } from './checkout.ts';
 import { e2eFiles, root, suiteOf, unitFiles } from './suites.ts';
 
-/** `make test` sets SUITE=short, `make test-long` SUITE=long, and `make test-ci` SUITE=ci. Otherwise, all files run. */
+/** The suites that each value of SUITE runs in full. scripts/test.sh sets that variable. Without it, all files run. */
+const wholeSuites = {
+  short: ['short'],
+  ci: ['short', 'ci'],
+  long: ['ci', 'long'],
+  all: ['short', 'ci', 'long'],
+};
+
 export function chosenFiles(files: string[]): string[] {
-  const suite = process.env['SUITE'];
-  if (suite === 'ci') {
-    const { chosen } = additionsOfCheckout();
-    return files.filter((file) => suiteOf(file) !== 'long' || chosen.includes(file));
-  }
-  if (suite !== 'short' && suite !== 'long') return files;
-  return files.filter((file) => (suiteOf(file) === 'short') === (suite === 'short'));
+  const { SUITE: name = '' } = process.env;
+  const added = name === 'ci' ? additionsOfCheckout().chosen : [];
+  return files.filter(
+    (file) => (wholeSuites[name]?.includes(suiteOf(file)) ?? true) || added.includes(file),
+  );
 }
 
 export function additionsOfCheckout(): Additions {

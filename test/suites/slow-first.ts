@@ -18,7 +18,7 @@ export class SlowFirst extends BaseSequencer {
 
 /** For a file that has not run on this machine. */
 function guessedSeconds(file: string): number {
-  if (suiteOf(file) === 'long') return usualSeconds(file);
+  if (['long', 'release'].includes(suiteOf(file))) return usualSeconds(file);
   if (/^test\/e2e\/(releases|manual|ui)\//.test(file)) return 200;
   return /^test\/e2e\/(cluster|product|install)\//.test(file) ? 60 : 20;
 }

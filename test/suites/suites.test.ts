@@ -8,7 +8,7 @@ import { lastRuns, verdictOf } from './runs.ts';
 import { e2eFiles, root, suiteOf, unitFiles } from './suites.ts';
 
 const all = [unitFiles(), e2eFiles()];
-const isFixed = (file) => suiteOf(file) !== 'long';
+const isFixed = (file) => ['short', 'ci'].includes(suiteOf(file));
 
 test.for([
   ['test/a/b.test.ts', 'short'],
@@ -18,6 +18,8 @@ test.for([
   ['test/e2e/b.e2e.ts', 'long'],
   ['test/e2e/b.short.e2e.ts', 'short'],
   ['test/e2e/short.e2e.ts', 'long'],
+  ['test/e2e/releases/4068f098-cluster.e2e.ts', 'release'],
+  ['test/e2e/releases/1640a609.e2e.ts', 'long'],
 ])('%s belongs to the suite %s', ([file, suite]) => expect(suiteOf(file)).toBe(suite));
 
 test('no name has a misspelled suite', () => {

@@ -10,7 +10,7 @@ export const simulations = [
 ];
 
 /**
- * The long tests that a change in a folder concerns, with the most telling ones first. A key is a glob of folders.
+ * The long tests that a change in a folder concerns, with the folder's own end-to-end test first. A key is a glob of folders.
  * A value has simulations, and globs of files below test/ without their endings. Every row that matches counts.
  * A change in src/NAME also concerns the unit tests in test/NAME.
  */
@@ -27,7 +27,11 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/product/small-disk',
     'e2e/cluster/{data*,volume-move,path-moves,shared-storage,home,members}',
   ],
-  'src/actions/databases': ['e2e/product/database-upgrade*', 'e2e/releases/*-data'],
+  'src/actions/databases': [
+    'e2e/product/database-upgrade{,-clients}',
+    'e2e/cluster/database-takeover',
+    'e2e/releases/*-data',
+  ],
   'src/actions/git': [
     'e2e/product/{generated*,git-statuses,kept-choices,settings}',
     'e2e/releases/*-pushes*',
@@ -36,10 +40,10 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   'src/actions/{images,policy,scans}': ['e2e/product/image-*', 'e2e/cluster/*image*', 'e2e/images/*'],
   'src/actions/{projects,revisions}': [
     'e2e/product/{harmless-changes,plan,changes,image-habits,down,rerun,revision-files,settings}',
-    'e2e/cluster/follower-run',
+    'e2e/cluster/{follower-run,way-back}',
     'operators/deployments/*',
   ],
-  'src/{actions/docker-import,docker/import}': ['e2e/import/*', 'e2e/releases/*-import'],
+  'src/{actions/docker-import,docker/import}': ['e2e/import/*'],
   'src/{actions/project-files,deploy/mounts}': [
     'e2e/product/{file-changes,late-mounts,revision-files}',
     'e2e/cluster/{project-files,mounts}',
@@ -65,6 +69,8 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/manual/*',
     'e2e/releases/*-{manual,tutorials}',
   ],
+  'src/cli/application': ['e2e/cluster/targets'],
+  'src/cli/commands/deploy': ['e2e/product/output'],
   'src/cli/remote': ['e2e/install/{remote,setup,ssh}'],
   'src/{cluster,graph}': [
     'e2e/product/{docker-results,migration,new-versions,recreate,shared*,stopped-ports}',
@@ -77,7 +83,11 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
     'e2e/product/{deploy-inputs,deploy-module,deploy-results,fullstack,large-contexts,push-results}',
     'e2e/cluster/deploy-election',
   ],
-  'src/{deploy/commit,init}': ['e2e/product/generated*', 'e2e/releases/*-pushes*', 'releases/*'],
+  'src/{deploy/commit,init}': [
+    'e2e/product/{generated,generated-*,output}',
+    'e2e/releases/*-pushes*',
+    'releases/*',
+  ],
   'src/{docker,server/docker}': ['e2e/docker/*'],
   'src/{dockerfile,*/build}': ['e2e/product/{build*,git-builds,links}', 'conformance'],
   'src/engine': ['e2e/engine/*', 'e2e/product/{log*,image-*}'],

@@ -7,7 +7,7 @@ import { e2eFiles, suiteOf, unitFiles } from './suites.ts';
 
 const runs = lastRuns();
 const entries = [...unitFiles(), ...e2eFiles()]
-  .filter((file) => suiteOf(file) === 'long')
+  .filter((file) => ['long', 'release'].includes(suiteOf(file)))
   .map((file) => {
     // A file that depends on the kernel may have passed in the VM, which is much slower.
     const run = dependsOnKernel(file) ? undefined : runs.get(file);
