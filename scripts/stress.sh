@@ -37,4 +37,4 @@ for run in $(seq "$runs"); do
   fi
 done
 echo "$passed passed, $failed failed"
-[ "$failed" = 0 ]
+[ "$passed" -gt 0 ] && [ "$failed" = 0 ]

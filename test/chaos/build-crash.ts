@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { makeWorld, type World } from '../e2e/product/world.ts';
 import { sha256, startFakeRegistry } from '../fakes/registry.ts';
+import { printTotals } from '../totals.ts';
 
 const kills = Number(process.env['KILLS'] ?? 100);
 const dockerfile = `FROM busybox AS tools
@@ -44,8 +45,7 @@ try {
     console.log(`round end: ${left.join('; ')}`);
   }
 }
-console.log(`${kills - failed} passed, ${failed} failed`);
-process.exit(failed > 0 ? 1 : 0);
+process.exit(printTotals(kills - failed, failed));
 
 async function build(round: string): Promise<string> {
   writeFileSync(join(cwd, 'round'), round);

@@ -1,6 +1,7 @@
 import { randomBelow } from '../../src/base/random.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { type EtcdFault, etcdFaults, runEtcdChaos } from './etcd-chaos.ts';
+import { printTotals } from '../totals.ts';
 
 /** `node test/chaos/run-etcd.ts EPISODES [MANAGERS] [SEED]`: like run.ts, with the store in etcd. */
 const episodes = Number(process.argv[2] ?? '50');
@@ -21,5 +22,4 @@ const { acknowledged, failures } = await runEtcdChaos({ rounds, managerCount, se
 for (const { round, verdict } of failures) console.log(`round ${round + 1}: ${verdict}`);
 const failed = failures.reduce((sum, { round }) => sum + (rounds[round]?.length ?? 0), 0);
 console.log(`${acknowledged} acknowledged writes`);
-console.log(`${episodes - failed} passed, ${failed} failed`);
-process.exit(failed > 0 ? 1 : 0);
+process.exit(printTotals(episodes - failed, failed));

@@ -2,6 +2,7 @@ import { randomBelow } from '../../src/base/random.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { Clients, findLeader } from './clients.ts';
 import { ChaosCluster } from './cluster.ts';
+import { printTotals } from '../totals.ts';
 
 /**
  * `node test/chaos/run.ts EPISODES [MANAGERS] [SEED]`: real processes with kill -9, SIGSTOP, partitions, full
@@ -45,8 +46,7 @@ try {
   cluster.destroy();
 }
 console.log(`${JSON.stringify(tally)}, ${clients.acknowledged} acknowledged writes`);
-console.log(`${episodes - failed} passed, ${failed} failed`);
-process.exit(failed > 0 ? 1 : 0);
+process.exit(printTotals(episodes - failed, failed));
 
 async function strike(): Promise<void> {
   const faults = [

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { eventually, makeWorld, type World } from '../e2e/product/world.ts';
-import { casesRoot, skipWithout } from './set.ts';
+import { casesRoot, requireCases } from './set.ts';
 
 const [source = '', python = '', storage = '', pattern = ''] = process.argv.slice(2);
 const list = join(casesRoot(), 'engine/docker-py.pass-on-dockerd-28.5.2.txt');
-skipWithout(list, "docker-py's tests");
+requireCases(list, "docker-py's tests");
 const tests = readFileSync(list, 'utf8')
   .split('\n')
   .filter((one) => one !== '' && new RegExp(pattern).test(one));

@@ -5,7 +5,8 @@ import { runLog } from './raft/run-log.ts';
 import { runRpc } from './raft/run-rpc.ts';
 import { runCommit, runConfChange, runElection, runQuorum } from './raft/run-sets.ts';
 import { playTranscript } from './raft/transcript.ts';
-import { casesRoot, skipWithout } from './set.ts';
+import { casesRoot, requireCases } from './set.ts';
+import { printTotals } from '../totals.ts';
 
 /**
  * `make raft-vectors [CASES=dir]`: recorded cases of other implementations for the consensus core. Finds the
@@ -101,7 +102,7 @@ function report(name: string, verdicts: readonly Verdict[]): number {
 }
 
 const root = casesRoot();
-skipWithout(root, 'cases of the consensus core');
+requireCases(root, 'cases of the consensus core');
 const paths = walk(root);
 let total = 0;
 let failed = 0;
@@ -118,7 +119,4 @@ for (const dir of new Set(transcripts.map((path) => dirname(path)))) {
   total += verdicts.length;
   failed += report(relative(root, dir) || basename(dir), verdicts);
 }
-if (total === 0)
-  console.log(`SKIPPED cases of the consensus core: there are none below ${root}; set CASES=DIR`);
-console.log(`${total - failed} passed, ${failed} failed`);
-process.exitCode = failed > 0 ? 1 : 0;
+process.exitCode = printTotals(total - failed, failed);

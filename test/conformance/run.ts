@@ -14,8 +14,9 @@ import { runSet as units } from './lib-units.ts';
 import { differenceOf } from './differences.ts';
 import { readStackLines, runLoad, runProbes, runStacks, stacksFor } from './load-sets.ts';
 import { modelSets } from './model-sets.ts';
-import { casesRoot, readCases, skipWithout } from './set.ts';
+import { casesRoot, readCases, requireCases } from './set.ts';
 import type { Case, CaseResult, RunSet } from './set.ts';
+import { printTotals } from '../totals.ts';
 
 const byFolder: Readonly<Record<string, Readonly<Record<string, RunSet>>>> = {
   'compose-go': { ...leafSets, ...modelSets, load: runLoad },
@@ -39,7 +40,7 @@ const otherKinds: readonly string[] = [
 ];
 
 const root = resolve(process.argv[2] ?? casesRoot());
-skipWithout(root, 'cases of the Compose language and of builds');
+requireCases(root, 'cases of the Compose language and of builds');
 let passed = 0;
 let failed = 0;
 const skipped = new Set<string>();
@@ -56,8 +57,7 @@ await runBuilds();
 for (const kind of [...skipped].sort()) console.log(`skipped: ${kind} (not of the Compose language)`);
 for (const line of intended) console.log(`differs on purpose: ${line}`);
 for (const id of outside) console.log(`not run: ${id} reads files that the set does not hold`);
-console.log(`${passed} passed, ${failed} failed`);
-if (failed > 0) process.exitCode = 1;
+process.exitCode = printTotals(passed, failed);
 
 function count(name: string, cases: readonly Case[], all: readonly CaseResult[]): void {
   for (const one of cases) {

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { printTotals } from '../totals.ts';
 
 /** A file with recorded cases; only the set's runner knows their other fields. */
 export type CaseFile = { readonly cases: readonly Case[]; readonly [list: string]: unknown };
@@ -58,10 +59,10 @@ export function missingSets(): string[] {
 }
 
 /** For runners that search a whole directory: if it does not exist, says so and ends the process. */
-export function skipWithout(root: string, what: string): void {
+export function requireCases(root: string, what: string): void {
   if (existsSync(root)) return;
-  console.log(`SKIPPED ${what}: ${root} does not exist; set CASES=DIR\n0 passed, 0 failed`);
-  process.exit(0);
+  console.log(`${what}: ${root} does not exist; set CASES=DIR`);
+  process.exit(printTotals(0, 0));
 }
 
 /** Compares a result with the `expect` or `error` of a case. Error messages can differ. */

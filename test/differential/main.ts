@@ -16,6 +16,7 @@ import { intended } from './intended.ts';
 import { recorder } from './records.ts';
 import { pathsOf, type Step, stepsOf } from './steps.ts';
 import { undisturbed } from './undisturbed.ts';
+import { printTotals } from '../totals.ts';
 
 // Runs the same steps against dockerd and Flotilla, and prints where they differ. See README.md.
 
@@ -76,8 +77,7 @@ const [inAll, ofDocker] = [cpu.usedMs() - startUpMs + engines.dockerMs(), engine
 console.log(
   `${counts.steps} steps compared; ${inAll} s of processor time for a sequence, ${ofDocker} s in dockerd`,
 );
-console.log(`${counts.passed} passed, ${counts.failed} failed`);
-process.exitCode = counts.failed === 0 ? 0 : 1;
+process.exitCode = printTotals(counts.passed, counts.failed);
 
 async function check(lanes: readonly Lane[], name: string, steps: readonly Step[]): Promise<void> {
   const outcomes = await recordOf(steps);

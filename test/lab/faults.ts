@@ -14,6 +14,7 @@ import { sampleStatus, startWatch } from './fault-watch.ts';
 import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
 import { makeUsedServer, usedApplications } from './used-server.ts';
+import { printTotals } from '../totals.ts';
 
 // `make lab-faults`: faults on a used cluster of three managers, while a visitor uses a shop through every node. Each
 // is judged by the rules of fault-rules.ts. After each one, exactly the containers that were asked for must be running,
@@ -171,8 +172,7 @@ const lab = await openLab({
 try {
   const results = await run(lab, episodes);
   const failed = results.filter((hasPassed) => !hasPassed).length;
-  print(`${results.length - failed} passed, ${failed} failed`);
-  process.exitCode = failed === 0 ? 0 : 1;
+  process.exitCode = printTotals(results.length - failed, failed);
 } finally {
   await lab.close();
 }

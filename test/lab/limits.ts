@@ -1,5 +1,6 @@
 import { casesAboveLimits, casesAtLimits, type LimitCase } from './limit-cases.ts';
 import { type LimitCluster, openLimitCluster } from './limit-cluster.ts';
+import { printTotals } from '../totals.ts';
 
 // `make lab-limits`: tries applications at every limit and above it. None may cause an election, or touch another one.
 // In: a registry on this host's loopback, and the names of the cases; none: all.
@@ -37,5 +38,4 @@ try {
 } finally {
   await cluster.lab.close();
 }
-process.stdout.write(`${names.length - failed} passed, ${failed} failed\n`);
-process.exitCode = failed === 0 ? 0 : 1;
+process.exitCode = printTotals(names.length - failed, failed);

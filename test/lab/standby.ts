@@ -8,6 +8,7 @@ import { type Lab, openLab } from './lab.ts';
 import { StandbyLab, steps } from './standby-lab.ts';
 import { night } from './standby-night.ts';
 import { reboot, rebootAll, rebootUnderOldLeader } from './standby-shutdowns.ts';
+import { printTotals } from '../totals.ts';
 
 // `make lab-standby`: cuts the power of either node at each step of a standby copy, and then lets `failover: auto`
 // take over from a node that is cut off. The `stories` have three managers, and the guide's settings.
@@ -77,5 +78,4 @@ for (const [name, play] of Object.entries(stories).filter(([one]) => chosen.incl
   await playIn(lab, () => play(lab));
   print(`ok ${name}`);
 }
-print(`${chosen.length} passed, 0 failed`);
-process.exit(0);
+process.exit(printTotals(chosen.length, 0));

@@ -1,4 +1,5 @@
 import { useStandIns } from './stand-ins.ts';
+import { printTotals } from '../totals.ts';
 
 /**
  * `node test/operators/main.ts SEEDS [FIRST]`: the last line is `N passed, N failed`. A failure prints its `SEED=…`
@@ -58,5 +59,4 @@ const { user, system } = process.cpuUsage();
 const failed = [...failures.values()].reduce((sum, one) => sum + one, 0);
 console.log(`${listed(tally)}\n${Math.round((user + system) / 1000 / runs)} ms of CPU time per seed`);
 if (failed > 0) console.log(`violated: ${listed(failures)}`);
-console.log(`${runs - failed} passed, ${failed} failed`);
-process.exitCode = failed > 0 ? 1 : 0;
+process.exitCode = printTotals(runs - failed, failed);

@@ -4,6 +4,7 @@ import { runSeed } from './run-seed.ts';
 import { addTally, describeTally, emptyTally } from './tally.ts';
 import { isReport } from './worker.ts';
 import type { Block } from './worker.ts';
+import { printTotals } from '../totals.ts';
 
 /**
  * `node test/sim/main.ts SEEDS [FIRST] [JOBS]`: the last line is `N passed, N failed`; each failure prints
@@ -48,8 +49,7 @@ function replay(): void {
 }
 
 function finish(failed: number, done: number): void {
-  console.log(`${Math.max(0, done - failed)} passed, ${failed} failed`);
-  if (failed > 0) process.exitCode = 1;
+  process.exitCode = printTotals(Math.max(0, done - failed), failed);
 }
 
 async function spread(): Promise<void> {

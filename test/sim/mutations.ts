@@ -5,6 +5,7 @@ import { scenarios as stories } from '../raft/scenarios.ts';
 import { Broken, World } from '../raft/world.ts';
 import { runSeed } from './run-seed.ts';
 import { scenarios } from './scenarios.ts';
+import { printTotals } from '../totals.ts';
 
 /**
  * `node test/sim/mutations.ts [SEEDS] [NAME…]`: enables each known bug in turn; the tests have to detect it.
@@ -27,8 +28,7 @@ for (const name of [...Object.keys(raftMutations), ...Object.keys(hostMutations)
     `${name.padEnd(32)} ${found === null ? `NOT CAUGHT in ${seedsMax} seeds` : found} (${seconds} s)`,
   );
 }
-console.log(`${caught} passed, ${missed} failed`);
-if (missed > 0) process.exitCode = 1;
+process.exitCode = printTotals(caught, missed);
 
 function search(name: string): string | null {
   const options = {

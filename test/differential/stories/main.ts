@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { home } from '../../e2e/product/world.ts';
 import type { Order, Summary } from './job.ts';
 import { storyOf } from './story.ts';
+import { printTotals } from '../../totals.ts';
 
 // Plays stories on Docker and on Flotilla, and prints where Flotilla fails. See ../README.md.
 
@@ -30,8 +31,7 @@ const release =
     ? []
     : [execFileSync(join(home, 'scripts/build-release.sh'), [RELEASE], { encoding: 'utf8' }).trim()];
 await Promise.all(Array.from({ length: Math.min(Number(JOBS), stories.length) }, keepBusy));
-printTotals();
-process.exitCode = summaries.every((one) => one.hasPassed) ? 0 : 1;
+printSummary();
 
 /** Gives one story after another to a job. A job that has broken down fails its story, and is replaced. */
 async function keepBusy(): Promise<void> {
@@ -67,7 +67,7 @@ function note(summary: Summary): void {
   console.log(summary.text);
 }
 
-function printTotals(): void {
+function printSummary(): void {
   const sum = (of: (one: Summary) => number): number => summaries.reduce((all, one) => all + of(one), 0);
   const warnings = summaries.flatMap((one) => one.warnings);
   for (const [code, all] of Map.groupBy(warnings, (one) => one.code))
@@ -87,5 +87,5 @@ function printTotals(): void {
       `${sum((one) => one.compared)} of them compared with Docker; ${kinds.size} kinds of findings`,
   );
   const passed = sum((one) => Number(one.hasPassed));
-  console.log(`${passed} passed, ${summaries.length - passed} failed`);
+  process.exitCode = printTotals(passed, summaries.length - passed);
 }

@@ -10,6 +10,7 @@ import { startSwarm } from '../start-swarm.ts';
 import { type Application, execIn, patiently, writeFiles } from './application.ts';
 import { applications } from './catalog.ts';
 import { playCompany } from './company.ts';
+import { printTotals } from '../../totals.ts';
 
 /** What can leave the first node. WordPress' files stay with the configuration that nginx may write to. */
 const moves: Readonly<Record<string, readonly string[]>> = {
@@ -109,5 +110,4 @@ for (const name of chosen) {
     await lab.close();
   }
 }
-print(`${chosen.length - failed} passed, ${failed} failed`);
-process.exitCode = failed === 0 ? 0 : 1;
+process.exitCode = printTotals(chosen.length - failed, failed);

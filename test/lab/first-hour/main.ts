@@ -8,6 +8,7 @@ import { print, timed } from '../demo-print.ts';
 import { openLab } from '../lab.ts';
 import { type Project, projects } from './projects.ts';
 import { openWorld, type World } from './world.ts';
+import { printTotals } from '../../totals.ts';
 
 type Repository = Awaited<ReturnType<World['repository']>>;
 
@@ -224,5 +225,4 @@ try {
 } finally {
   await lab.close();
 }
-print(`${chosen.length - failed} passed, ${failed} failed`);
-process.exit(failed === 0 ? 0 : 1);
+process.exit(printTotals(chosen.length - failed, failed));

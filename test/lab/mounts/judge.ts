@@ -8,6 +8,7 @@ import { publicLayoutOf } from './public-layout.ts';
 import { Fault, Story } from './story.ts';
 import { kindOf, type OpenServers, playTeam, shorten } from './team/play.ts';
 import { allTurns, mishapsOf, plotOf, returnsOf } from './team/plot.ts';
+import { printTotals } from '../../totals.ts';
 
 /** `log`: the steps, of which the last one has the fault. */
 export type Verdict = { readonly log: readonly string[]; readonly fault: string | null };
@@ -125,8 +126,7 @@ function report(title: string, { log, fault }: Verdict): boolean {
 
 function finish(results: readonly boolean[]): never {
   const failed = results.filter((isOk) => !isOk).length;
-  console.log(`${results.length - failed} passed, ${failed} failed`);
-  process.exit(failed === 0 ? 0 : 1);
+  process.exit(printTotals(results.length - failed, failed));
 }
 
 function listed<Name extends string>(

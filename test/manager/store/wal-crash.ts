@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { canMount } from '../../capabilities.ts';
+import { printTotals } from '../../totals.ts';
 
 type Answers = {
   readonly child: ChildProcess;
@@ -186,5 +187,4 @@ else {
 }
 
 rmSync(root, { recursive: true, force: true });
-process.stdout.write(`${passed} passed, ${failed} failed\n`);
-process.exit(failed === 0 ? 0 : 1);
+process.exit(printTotals(passed, failed));

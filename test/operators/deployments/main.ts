@@ -1,4 +1,5 @@
 import { useStandIns } from '../stand-ins.ts';
+import { printTotals } from '../../totals.ts';
 
 /**
  * `node test/operators/deployments/main.ts SEEDS [FIRST]`: the last line is `N passed, N failed`. A failure prints its
@@ -41,5 +42,4 @@ console.log(
     .join(', '),
 );
 console.log(`${Math.round((user + system) / 1000 / count)} ms of CPU time per seed`);
-console.log(`${count - failed} passed, ${failed} failed`);
-process.exitCode = failed > 0 ? 1 : 0;
+process.exitCode = printTotals(count - failed, failed);
