@@ -67,16 +67,15 @@ describe('a domain that a command adds', () => {
     ]);
   });
 
-  test('follows the port that its service exposes, unless it was given one', async () => {
+  test('follows the port that its service exposes, unless it leads to another one', async () => {
     const { run, write, routes } = await shop();
     await run('domain add app shop.localhost --port 3000');
-    await run('domain add app shop.localhost');
-    await run('domain add app fixed.localhost --port 3000');
+    await run('domain add app fixed.localhost --port 9090');
     write({ web: { ...web, expose: ['80'] } });
     await run('compose up -d');
-    expect(routes()).toEqual(['shop.localhost web:80', 'fixed.localhost web:3000']);
+    expect(routes()).toEqual(['shop.localhost web:80', 'fixed.localhost web:9090']);
     await run('rollback -p app');
-    expect(routes()).toEqual(['shop.localhost web:3000', 'fixed.localhost web:3000']);
+    expect(routes()).toEqual(['shop.localhost web:3000', 'fixed.localhost web:9090']);
     await run('domain rm app fixed.localhost');
     for (const [expose, port] of [
       [['81'], 81],

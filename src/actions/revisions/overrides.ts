@@ -70,7 +70,9 @@ export const overrideActions: readonly Action[] = [
       const job = { kind: 'additions', projectName: project, additions, env: daemon.clientEnv } as const;
       if (additions.length > 0)
         for await (const change of runSourceJob({ daemon }, job, signal))
-          settlementsOf(queries).set(project, { ...change, additions, settled });
+          // A route that follows its service also suits the former code, so a failed run leaves it.
+          if (additions.some((one) => one.kind !== 'following'))
+            settlementsOf(queries).set(project, { ...change, additions, settled });
       return records.edit((table) => {
         const left = (key: 'volumes' | 'databases'): string[] => [
           '',

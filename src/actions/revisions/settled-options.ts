@@ -38,12 +38,14 @@ export function undoSettlement(
     .some(
       ({ name, spec, desired }) =>
         desired !== 'removed' &&
-        additions.some((one) =>
-          one.kind === 'volume'
-            ? name === one.service && spec.volumes?.some(({ target }) => target === one.path)
-            : one.clients.includes(name) &&
-              databaseNames[one.database].service in (spec.depends_on ?? {}),
-        ),
+        additions
+          .filter((one) => one.kind !== 'following')
+          .some((one) =>
+            one.kind === 'volume'
+              ? name === one.service && spec.volumes?.some(({ target }) => target === one.path)
+              : one.clients.includes(name) &&
+                databaseNames[one.database].service in (spec.depends_on ?? {}),
+          ),
     );
   const running = (table.get(runRecords, project) ?? []).filter((one) => one.state === 'running');
   if (isUsed || running.length !== 1 || table.get(overrideRecords, project)?.text !== text) return false;

@@ -20,7 +20,7 @@ import { loadCheckout } from './load-checkout.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { checkCommit } from './check-commit.ts';
-import { generatedChoices, isFailedBuildStep, ownerAdvice, routeAdvice } from './failure-advice.ts';
+import { generatedChoices, isFailedBuildStep, ownerAdvice } from './failure-advice.ts';
 import { describeProject } from './describe-project.ts';
 import { pullServiceImages } from './newer-images.ts';
 
@@ -185,7 +185,6 @@ async function* rollOut(
     if (!containerFailures.some((code) => isAppError(error, code))) throw error;
     const advice = [
       ...(isGenerated(loaded) ? generatedChoices(loaded.deployment.project) : []),
-      ...routeAdvice(loaded),
       ...(await ownerAdvice(loaded, access)),
     ];
     for (const message of advice) yield { kind: 'warning', message };

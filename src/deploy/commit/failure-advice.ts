@@ -2,10 +2,8 @@ import { inspectImage } from '../../api/images.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { parseDockerfile } from '../../dockerfile/parse.ts';
-import { exposedPortsOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
-import { hostsIn } from '../../spec/print/edit-routes.ts';
 import type { Access } from '../access.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { mountsOf } from '../mounts/project-mounts.ts';
@@ -34,22 +32,6 @@ export function generatedChoices({ services }: Project): string[] {
     `Flotilla has chosen ${image}. If the project needs another version, write that into ${file}. ` +
       'The other choices have options: flotilla deploy --help',
   ];
-}
-
-/** Names the routes that keep a port of the override file, although their service exposes another one. */
-export function routeAdvice({ deployment: { project }, source }: LoadedProject): string[] {
-  const added = hostsIn(source.override ?? '');
-  return Object.entries(project.services).flatMap(([name, spec]) => {
-    const [exposed, another] = exposedPortsOf(spec);
-    if (exposed === undefined || another !== undefined) return [];
-    return routesOf(spec)
-      .filter(({ host, port }) => port !== exposed && added.includes(host))
-      .map(
-        ({ host, port }) =>
-          `the override file gives ${host} the port ${port}, but ${name} exposes ${exposed}. To let the route follow ` +
-          `the service, run this before you deploy again: flotilla domain add ${host} -p ${project.name} --service ${name}`,
-      );
-  });
 }
 
 /** Names the server's paths that a service has to write to without being root. */

@@ -1,18 +1,22 @@
 import type { Client } from '../../api/client.ts';
 import { settleOptions } from '../../api/overrides.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { isEqual } from '../../base/record.ts';
 import { volumePath } from '../../init/steps.ts';
 import { wantedDatabases } from '../../model/app-options.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
+import { exposedPortsOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
+import { followingHostsIn, hostsIn } from '../../spec/print/edit-routes.ts';
 import { lastOf, type Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { ProjectError } from '../project-error.ts';
 import { clientIn, databaseFor, ownServices } from '../revisions/add-database.ts';
+import { runningProject } from '../revisions/change-override.ts';
 import { loadGenerating } from '../revisions/generated-variables.ts';
 import { overrideOf } from '../revisions/open-source.ts';
 import type { RunOptions } from './generated-file.ts';
@@ -24,7 +28,8 @@ type Settling = RunOptions & {
 };
 
 /**
- * Moves the databases and volumes of the options into the override file, so that they outlast rollbacks.
+ * Moves the databases and volumes of the options into the override file, so that they outlast rollbacks. There, it also
+ * lets routes follow a port that changes with the code.
  * Errors: DAEMON_BAD_REQUEST.
  */
 export async function* withSettledOptions(
@@ -33,8 +38,10 @@ export async function* withSettledOptions(
 ): Reporting<ProjectSource> {
   const { owner, client, workDir, databases = [], suggest } = options;
   const named = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
+  const { override = '' } = source;
+  const pinned = new Set(hostsIn(override)).difference(new Set(followingHostsIn(override)));
   // A preview gets them once its application has run.
-  if (named.length + databases.length === 0 || source.projectName !== owner) return source;
+  if (named.length + databases.length + pinned.size === 0 || source.projectName !== owner) return source;
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
       .deployment;
@@ -45,13 +52,15 @@ export async function* withSettledOptions(
     const volumes = named.filter(
       (one) => !linked.some((target) => target?.endsWith(volumePath(one, '/') + linkedSuffix)),
     );
-    const additions = yield* newDatabases(project, source.override ?? '', options);
+    const additions = yield* newDatabases(project, override, options);
+    additions.push(...(await routesToFollow(project, pinned, client)));
     for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
       const service = clientIn(project, owner);
       if (project.services[service]?.volumes?.some((one) => one.target === path)) continue;
       additions.push({ kind: 'volume', path, service });
       yield { kind: 'note', text: `The override file gets a volume for ${path} of ${service}` };
     }
+    if (named.length + databases.length + additions.length === 0) return source;
     await client.call(settleOptions, {
       project: owner,
       body: { additions, settled: { volumes, databases } },
@@ -66,6 +75,24 @@ export async function* withSettledOptions(
     throw new AppError({ code: error.code, message: error.message, hint });
   }
   return { ...source, override: await overrideOf(owner, client) };
+}
+
+/** Finds the routes of these hosts that have the only exposed port of a service which now exposes another one. */
+async function routesToFollow(
+  { name, services }: Project,
+  hosts: ReadonlySet<string>,
+  client: Client<unknown>,
+): Promise<OverrideAddition[]> {
+  const left = Object.entries(services).flatMap(([service, spec]) => {
+    const exposed = exposedPortsOf(spec);
+    return routesOf(spec).flatMap(({ host, port }) =>
+      hosts.has(host) && exposed.length === 1 && exposed[0] !== port ? { service, host, port } : [],
+    );
+  });
+  const running = left.length === 0 ? null : await runningProject(name, client);
+  return left.flatMap(({ service, host, port }) =>
+    isEqual(exposedPortsOf(running?.services[service] ?? {}), [port]) ? { kind: 'following', host } : [],
+  );
 }
 
 async function* newDatabases(

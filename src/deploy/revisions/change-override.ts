@@ -28,7 +28,7 @@ import { downProject } from '../../api/projects.ts';
 import { scopedName } from '../../model/services/names.ts';
 import type { OverrideJob, AdditionsJob } from '../../model/source-jobs.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
-import { droppedRoutes } from '../../spec/print/edit-routes.ts';
+import { droppedRoutes, withFollowingRoute } from '../../spec/print/edit-routes.ts';
 import { nullIfRefused } from '../../base/app-error.ts';
 
 /**
@@ -145,7 +145,8 @@ export async function addToOverrideFile(
   let text = stored ?? '';
   for (const one of additions) {
     const present = { projectName, text, project: null };
-    text = one.kind === 'volume' ? withVolume(one, present) : withDatabase(one, present);
+    if (one.kind === 'following') text = withFollowingRoute(text, one.host);
+    else text = one.kind === 'volume' ? withVolume(one, present) : withDatabase(one, present);
   }
   await client.call(storeOverride, {
     project: projectName,

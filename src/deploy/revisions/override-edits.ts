@@ -136,7 +136,7 @@ async function targetOf(
   const ports = named.length > 0 ? named : [...new Set(await exposedPorts?.(service))];
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
   const isExposed = String(exposedPortsOf(services?.[service] ?? {})) === String(port);
-  if (port !== undefined) return { service, port, isFollowing: isExposed && given.port === undefined };
+  if (port !== undefined) return { service, port, isFollowing: isExposed };
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',
     message: `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,

@@ -65,6 +65,15 @@ export function hostsIn(text: string): string[] {
   );
 }
 
+/** Lets the route of a host follow the port that its service exposes. A host with several routes stays as it is. */
+export function withFollowingRoute(text: string, host: string): string {
+  const document = editableDocument(text);
+  const [route, another] = routesIn(document).filter((one) => isOfHost(one, host));
+  if (!isMap(route) || another !== undefined) return text;
+  route.comment = followingNote;
+  return printed(document);
+}
+
 /** The hosts whose routes follow the port that their service exposes. */
 export function followingHostsIn(text: string): string[] {
   return routesIn(editableDocument(text)).flatMap((one) =>

@@ -107,6 +107,22 @@ test('a new domain is requested, and a server error comes with the last lines', 
   expect(await ok('domain add notes.localhost -p notes')).toMatch(/status 500[^]*no such table/);
 }, 120_000);
 
+test('a route of 0.7.0 follows a new port of a service with a volume, and its rollback', async () => {
+  const stored = await ok('override show notes');
+  await ok(
+    `override set notes ${world.project({ file: stored.replace(/ # While this comment.*/, '') })}/file`,
+  );
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile.replace('8080', '81'));
+  writeFileSync(join(cwd, 'main.sh'), server.replace('8080', '81'));
+  await ok('deploy -p notes');
+  await ok('env apply notes');
+  expect(await ok('domain ls')).toContain(':81');
+  await ok('rollback -p notes');
+  expect(await ok('domain ls')).toContain(':8080');
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile);
+  change('former port');
+}, 240_000);
+
 test('`status` says that the files are missing after a container was replaced without a deployment', async () => {
   await inWeb('echo rows >early.db');
   await ok(`rm -f ${(await ok('compose -p notes ps -q web')).trim()}`);
