@@ -32,9 +32,13 @@ export function volumePath(given: string, workDir: string): string {
   return cleanPath(given.startsWith('/') ? given : `${workDir}/${given}`);
 }
 
-/** Creates the directories of volumes, which get their owner. SQLite follows a link, also for its journal. */
-export function volumeSteps({ volumes = [] }: GenerateOptions, workDir: string): string {
-  const steps = volumes.map((given) => {
+/**
+ * Creates the directories of volumes, which get their owner. A run leaves that to the server, because it moves these
+ * volumes into the override file. SQLite follows a link, also for its journal.
+ */
+export function volumeSteps({ volumes = [], isOneFile }: GenerateOptions, workDir: string): string {
+  const own = isOneFile === true ? volumes.filter(isLinkedFile) : volumes;
+  const steps = own.map((given) => {
     const path = volumePath(given, workDir);
     if (!isLinkedFile(path)) return `RUN ${listOf(['install', '-d', '-o', '1000', '-g', '1000', path])}`;
     const [file, dir] = [path, path + linkedSuffix].map(shellWord);

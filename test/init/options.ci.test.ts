@@ -16,6 +16,13 @@ import { run, server } from './run.ts';
 const Procfile = 'release: node up.js\nmailer: node mail.js --at $HOUR';
 const laptop = { 'compose.yaml': 'services: {pg: {image: postgres, ports: ["5432:5432"]}}' };
 
+test('a generated file stays the same when its directory of --volume has moved into the override file', () => {
+  const [first, next] = [['uploads'], []].map(
+    (volumes) => generate(folderOf(server), { isOneFile: true, suggest: String, volumes }).compose,
+  );
+  expect(next).toBe(first);
+});
+
 test('a release and a worker get the tools, and the database of the override file', async () => {
   const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
   const { web, migrate, mailer } = (await run({ ...server, Procfile }, { override })).services;
