@@ -47,8 +47,9 @@ export function warnOfPasswords(
   );
   for (const [name, { volumes = [] }] of Object.entries(present.deployment.project.services)) {
     if (!Object.hasOwn(saved.deployment.project.services, name) || kept.includes(name)) continue;
+    const former = settingsOf(saved.deployment, name);
     const keys = changedPasswords(saved, present, name).flatMap(([key, value]) =>
-      replaced.includes(value) || keptValues.includes(value) ? [] : key,
+      key in former && !replaced.includes(value) && !keptValues.includes(value) ? key : [],
     );
     if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
       warn(
