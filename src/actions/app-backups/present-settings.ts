@@ -8,7 +8,13 @@ import type { Manifest } from '../../model/backups/manifest.ts';
 import { recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { databaseNamed, isDataDir } from '../../model/data/databases.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import { configKeysOf, hostsOf, routesOf, secretKeysOf } from '../../model/ingress/routes.ts';
+import {
+  configKeysOf,
+  hostsOf,
+  routesOf,
+  secretKeysOf,
+  withExposedPorts,
+} from '../../model/ingress/routes.ts';
 import type { Extensions, Service } from '../../model/project.ts';
 import { type OverrideChange, overrideRecords } from '../../model/revisions/override.ts';
 import { hasOverride } from '../../model/revisions/settings.ts';
@@ -58,10 +64,7 @@ export async function fitToSettings(
   if (found === null) return { backup };
   const next = found.reloaded === undefined ? backup : withPasswords(backup, found.reloaded, passwords);
   const later = present ?? { ...saved, ...found.merged };
-  const deployment = withStandbys(
-    withDomains(withMounts(next, later, found), later, found.hosts),
-    later,
-  );
+  const deployment = withStandbys(withDomains(withMounts(next, later, found), later, found), later);
   // Only an admin may store an override file.
   const isChanged = found.override !== override && !isLimited(caller.user);
   return {
@@ -199,7 +202,11 @@ function picked<Value>(
 }
 
 /** Adds the present routes of these hosts that the backup lacks, with the certificates and pages that they name. */
-function withDomains(saved: Deployment, present: Deployment, hosts: readonly string[]): Deployment {
+function withDomains(
+  saved: Deployment,
+  present: Deployment,
+  { hosts, followingHosts }: RestoredSettings,
+): Deployment {
   const known = Object.values(saved.project.services).flatMap(routesOf).flatMap(hostsOf);
   const itemsOf = (spec: Service | undefined): unknown[] => [spec?.['x-ingress'] ?? []].flat();
   const next = withServices(saved, (spec, name) => {
@@ -210,7 +217,11 @@ function withDomains(saved: Deployment, present: Deployment, hosts: readonly str
     );
     return later.length === 0 ? spec : { ...spec, 'x-ingress': [...itemsOf(spec), ...later] };
   });
-  const { project, secretData, configData } = next;
+  const { secretData, configData } = next;
+  const project = withExposedPorts(
+    next.project,
+    followingHosts.filter((host) => !known.includes(host)),
+  );
   const secretKeys = Object.values(project.services).flatMap(secretKeysOf);
   const configKeys = Object.values(project.services).flatMap(configKeysOf);
   return {

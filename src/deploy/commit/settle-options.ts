@@ -1,12 +1,12 @@
 import type { Client } from '../../api/client.ts';
 import { settleOptions } from '../../api/overrides.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { isEqual } from '../../base/record.ts';
 import { volumePath } from '../../init/steps.ts';
 import { wantedDatabases } from '../../model/app-options.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
+import type { Route } from '../../model/ingress/ingress.ts';
 import { exposedPortsOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
@@ -39,9 +39,9 @@ export async function* withSettledOptions(
   const { owner, client, workDir, databases = [], suggest } = options;
   const named = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
   const { override = '' } = source;
-  const pinned = new Set(hostsIn(override)).difference(new Set(followingHostsIn(override)));
   // A preview gets them once its application has run.
-  if (named.length + databases.length + pinned.size === 0 || source.projectName !== owner) return source;
+  if (named.length + databases.length + hostsIn(override).length === 0 || source.projectName !== owner)
+    return source;
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
       .deployment;
@@ -53,7 +53,7 @@ export async function* withSettledOptions(
       (one) => !linked.some((target) => target?.endsWith(volumePath(one, '/') + linkedSuffix)),
     );
     const additions = yield* newDatabases(project, override, options);
-    additions.push(...(await routesToFollow(project, pinned, client)));
+    additions.push(...(await routesToFollow(project, override, client)));
     for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
       const service = clientIn(project, owner);
       if (project.services[service]?.volumes?.some((one) => one.target === path)) continue;
@@ -77,22 +77,29 @@ export async function* withSettledOptions(
   return { ...source, override: await overrideOf(owner, client) };
 }
 
-/** Finds the routes of these hosts that have the only exposed port of a service which now exposes another one. */
+/**
+ * Finds the routes of the override file that lead to the only port which their service exposes so far, and would lead
+ * elsewhere than the new code needs: to its only exposed port, or else to the present one.
+ */
 async function routesToFollow(
   { name, services }: Project,
-  hosts: ReadonlySet<string>,
+  override: string,
   client: Client<unknown>,
 ): Promise<OverrideAddition[]> {
-  const left = Object.entries(services).flatMap(([service, spec]) => {
+  const [hosts, following] = [hostsIn(override), followingHostsIn(override)];
+  const doubtful = Object.entries(services).flatMap(([service, spec]) => {
     const exposed = exposedPortsOf(spec);
-    return routesOf(spec).flatMap(({ host, port }) =>
-      hosts.has(host) && exposed.length === 1 && exposed[0] !== port ? { service, host, port } : [],
-    );
+    const isDoubtful = ({ host, port }: Route): boolean =>
+      exposed.length === 1 ? hosts.includes(host) && exposed[0] !== port : following.includes(host);
+    return routesOf(spec).flatMap((route) => (isDoubtful(route) ? { ...route, service } : []));
   });
-  const running = left.length === 0 ? null : await runningProject(name, client);
-  return left.flatMap(({ service, host, port }) =>
-    isEqual(exposedPortsOf(running?.services[service] ?? {}), [port]) ? { kind: 'following', host } : [],
-  );
+  const running = doubtful.length === 0 ? null : await runningProject(name, client);
+  return doubtful.flatMap(({ service, host, port: stored }) => {
+    const [port, another] = exposedPortsOf(running?.services[service] ?? {});
+    if (port === undefined || another !== undefined) return [];
+    const isNeeded = following.includes(host) ? stored !== port : stored === port;
+    return isNeeded ? { kind: 'following', host, port } : [];
+  });
 }
 
 async function* newDatabases(

@@ -145,7 +145,7 @@ export async function addToOverrideFile(
   let text = stored ?? '';
   for (const one of additions) {
     const present = { projectName, text, project: null };
-    if (one.kind === 'following') text = withFollowingRoute(text, one.host);
+    if (one.kind === 'following') text = withFollowingRoute(text, one);
     else text = one.kind === 'volume' ? withVolume(one, present) : withDatabase(one, present);
   }
   await client.call(storeOverride, {

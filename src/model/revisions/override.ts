@@ -114,8 +114,8 @@ export const overrideAddition = variants('kind', {
     joiners: listOf(composeName),
   }),
   volume: object({ kind: oneOf('volume'), path: text, service: composeName }),
-  /** The route of this host follows its service's port from now on. */
-  following: object({ kind: oneOf('following'), host: text }),
+  /** The route of this host follows its service's port from now on. `port`: for code that exposes none. */
+  following: object({ kind: oneOf('following'), host: text, port: integer }),
 });
 
 /** The text of an override file after an edit, and before it. */

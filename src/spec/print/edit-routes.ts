@@ -66,10 +66,11 @@ export function hostsIn(text: string): string[] {
 }
 
 /** Lets the route of a host follow the port that its service exposes. A host with several routes stays as it is. */
-export function withFollowingRoute(text: string, host: string): string {
+export function withFollowingRoute(text: string, { host, port }: Pick<Route, 'host' | 'port'>): string {
   const document = editableDocument(text);
   const [route, another] = routesIn(document).filter((one) => isOfHost(one, host));
   if (!isMap(route) || another !== undefined) return text;
+  route.set('port', port);
   route.comment = followingNote;
   return printed(document);
 }

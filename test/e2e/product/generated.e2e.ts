@@ -107,7 +107,9 @@ test('a new domain is requested, and a server error comes with the last lines', 
   expect(await ok('domain add notes.localhost -p notes')).toMatch(/status 500[^]*no such table/);
 }, 120_000);
 
-test('a route of 0.7.0 follows a new port of a service with a volume, and its rollback', async () => {
+test('a route of 0.7.0 follows a new port of a service with a volume, a rollback and a restore', async () => {
+  const repository = `--repo ${join(world.dir, 'backups')}`;
+  await ok(`backup create -p notes ${repository}`);
   const stored = await ok('override show notes');
   await ok(
     `override set notes ${world.project({ file: stored.replace(/ # While this comment.*/, '') })}/file`,
@@ -116,11 +118,22 @@ test('a route of 0.7.0 follows a new port of a service with a volume, and its ro
   writeFileSync(join(cwd, 'main.sh'), server.replace('8080', '81'));
   await ok('deploy -p notes');
   await ok('env apply notes');
-  expect(await ok('domain ls')).toContain(':81');
+  expect(await ok('domain ls')).toContain(' 81 ');
   await ok('rollback -p notes');
-  expect(await ok('domain ls')).toContain(':8080');
+  expect(await ok('domain ls')).toContain(' 8080 ');
+  await ok('deploy -p notes');
+  // Code that exposes nothing keeps the port that works.
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile.replace('EXPOSE 8080', ''));
+  await ok('deploy -p notes');
+  expect(await ok('domain ls')).toContain(' 81 ');
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile.replace('8080', '81'));
+  await ok('deploy -p notes');
+  await ok('domain add later.localhost -p notes');
+  await ok(`backup restore -p notes ${repository}`);
+  expect((await ok('domain ls')).match(/ 8080 /g)).toHaveLength(2);
   writeFileSync(join(cwd, 'Dockerfile'), Dockerfile);
   change('former port');
+  await ok('deploy -p notes');
 }, 240_000);
 
 test('`status` says that the files are missing after a container was replaced without a deployment', async () => {
