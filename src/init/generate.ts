@@ -22,7 +22,7 @@ import { adviceOnRecipe } from './advice/rules.ts';
 
 export type Generated = Pick<
   Recipe,
-  'title' | 'dockerfile' | 'port' | 'workDir' | 'notes' | 'warnings'
+  'title' | 'dockerfile' | 'port' | 'start' | 'workDir' | 'notes' | 'warnings'
 > & {
   readonly compose: string;
   /** The directory that is built, where the Dockerfile belongs. */
@@ -48,6 +48,7 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
     title: recipe.title,
     dockerfile: recipe.dockerfile,
     port: recipe.port,
+    start: recipe.start,
     workDir: recipe.workDir,
     context,
     notes: [
