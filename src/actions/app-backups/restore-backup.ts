@@ -29,6 +29,7 @@ import { fetchEntry } from '../data-steps/restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { reviewLosses } from '../data-steps/loss-warning.ts';
+import { checkLogins } from '../volume-data/check-logins.ts';
 import { claimedFor } from './targets.ts';
 import { loadContents } from './file-contents.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';
@@ -85,6 +86,7 @@ export async function restoreApplication(
       );
     throw error;
   });
+  if (isDataOnly) await checkLogins(command, context.queries.tasks(project));
   const volumes = source.backup.parts.flatMap(({ kind, name }) =>
     kind === 'volume' ? { kind, name } : [],
   );

@@ -22,18 +22,19 @@ type Asking = Pick<Command, 'context' | 'signal' | 'report'>;
  * only asks a database whose password has changed. It doesn't fail, because other volumes may have to be restored.
  */
 export async function checkLogins(command: Asking, tasks: readonly TaskObject[]): Promise<void> {
-  const { queries } = command.context;
+  const { queries, clock } = command.context;
+  const untilMs = clock.monotonicMs() + startMsMax;
   for (const service of queries
     .all('service')
     .filter(({ id }) => tasks.some((one) => one.serviceId === id)))
     for (const account of changedAccountsOf(queries.view(), service))
-      await checkAccount(command, service, account);
+      await checkAccount(command, service, { ...account, untilMs });
 }
 
 async function checkAccount(
   { context, signal, report }: Asking,
   service: ServiceObject,
-  { family, present, former }: ChangedAccount,
+  { family, present, former, untilMs }: ChangedAccount & { readonly untilMs: number },
 ): Promise<void> {
   const { clock, queries } = context;
   const verdictOn = async (login: Login): Promise<string> => {
@@ -42,7 +43,6 @@ async function checkAccount(
     );
     return task === undefined ? 'unclear' : tryLogin(context, { task, family, login }, signal);
   };
-  const untilMs = clock.monotonicMs() + startMsMax;
   let verdict = await verdictOn(present);
   while (verdict === 'unclear' && clock.monotonicMs() < untilMs) {
     await clock.sleep(pauseMs, signal);

@@ -39,3 +39,32 @@ test('files with a former password come back with the commands that mend the log
     await shop.ok(line);
   expect(await rows()).toBe('1');
 }, 300_000);
+
+test('a restore of the data alone names the former password of a second account', async () => {
+  await sql("create user report password 'first-one'");
+  const store = (password: string) => ok(`env set shop REPORT_URL=postgres://report:${password}@db/app`);
+  await ok(
+    'override set shop ' +
+      join(
+        world.project({
+          file: (await ok('override show shop')).replace(
+            /^( +)DATABASE_URL:/m,
+            '$1REPORT_URL: ${REPORT_URL:-}\n$&',
+          ),
+        }),
+        'file',
+      ),
+  );
+  await store('first-one');
+  await ok('env apply shop');
+  await ok('backup create -p shop');
+  await sql("alter user report password 'other-one'");
+  await store('other-one');
+  await ok('env apply shop');
+  const { stderr } = await world.ok('backup restore -p shop --data-only'.split(' '), {
+    timeoutMs: 120_000,
+  });
+  expect(stderr).toContain('now rejects the password of report');
+  for (const [, line] of stderr.matchAll(/flotilla (env [\w -]*\w)/g)) await ok(line);
+  await world.ok(['exec', '-p', 'shop', 'web', 'sh', '-c', 'psql "$REPORT_URL" -c ""']);
+}, 300_000);

@@ -1,10 +1,11 @@
 import { databaseOf } from '../../../model/data/database-server.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import { revisionsOfProject, type View } from '../../state/view.ts';
+import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { factsOf } from '../locations/service-facts.ts';
 import { workingRevision } from '../releases/begin-release.ts';
 import { versionsOf } from '../revisions.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
+import { differingLogins } from './login-changes.ts';
 import { commandToStoreAgain, type Login, loginOf, storedSettings } from './logins.ts';
 
 /** An account of a database server that has had other passwords. Older files of that server still have one of them. */
@@ -31,26 +32,46 @@ export function formerPasswordFix(
     : `use that password again: ${command} && flotilla env apply -p ${projectName}`;
 }
 
-/** Lists the accounts of a service whose passwords differ between its present version and the kept revisions. */
+/**
+ * Lists the accounts of a database server whose passwords differ between the present versions and the kept revisions:
+ * first those of its own variables, and then those of its clients.
+ */
 export function changedAccountsOf(view: View, service: ServiceObject): ChangedAccount[] {
   const database = databaseOf(factsOf(view, service));
   if (database?.login === undefined || !database.isServer) return [];
+  const { accounts } = database.login;
   const revisions = revisionsOfProject(view, service.projectName);
   const running = workingRevision(view, service.projectName) ?? revisions[0];
   const stored = (running && sourceOfRevision(view, running)?.stored) ?? {};
-  return database.login.accounts.flatMap((account) => {
-    const present = { ...loginOf(storedSettings(view, service), account), database: '' };
-    const seen = new Set(['', present.password]);
-    const former = revisions.flatMap((revision) => {
-      const version = versionsOf(view, revision)[service.name];
-      const { password = '' } = (version && loginOf(storedSettings(view, version), account)) ?? {};
-      if (seen.has(password)) return [];
-      seen.add(password);
-      const command = commandToStoreAgain(view, revision, { password, stored });
-      return { login: { ...present, password }, revisionNumber: revision.number, command };
-    });
-    return former.length === 0 || present.password === ''
-      ? []
-      : { family: database.family, present, former };
+  const clients = servicesOfProject(view, service.projectName).filter((one) => one.id !== service.id);
+  const pairs = [service, ...clients].flatMap((one) =>
+    revisions.flatMap((revision) => {
+      const version = versionsOf(view, revision)[one.name];
+      if (version === undefined) return [];
+      const [now, then] = [storedSettings(view, one), storedSettings(view, version)];
+      const logins =
+        one === service
+          ? accounts.map((account) => ({ before: loginOf(now, account), after: loginOf(then, account) }))
+          : differingLogins(now, then, service.name);
+      return logins.map(({ before, after }) => ({
+        present: { ...before, database: '' },
+        password: after.password,
+        revision,
+      }));
+    }),
+  );
+  const changed = pairs.filter(
+    ({ present, password }) =>
+      password !== present.password && ![password, present.password].includes(''),
+  );
+  return [...Map.groupBy(changed, (one) => JSON.stringify(one.present)).values()].flatMap((same) => {
+    const former = same
+      .filter((one, index) => same.findIndex((other) => other.password === one.password) === index)
+      .map(({ present, password, revision }) => ({
+        login: { ...present, password },
+        revisionNumber: revision.number,
+        command: commandToStoreAgain(view, revision, { password, stored }),
+      }));
+    return same[0] === undefined ? [] : { family: database.family, present: same[0].present, former };
   });
 }

@@ -63,7 +63,7 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     const ofClients = clients
-      .flatMap((one) => [...byUrls(one, [service.name, nextName]), ...byChangedValues(one)])
+      .flatMap((one) => newLoginsOf(one, [service.name, nextName]))
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
     const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
     return [...ofServer, ...merged(ofClients)].map((one, index) => ({
@@ -155,6 +155,15 @@ function byServerVariables(
   });
 }
 
+/** Lists the logins to a server that may differ between two versions of a client. */
+export function differingLogins(present: Settings, other: Settings, host: string): NewLogin[] {
+  return newLoginsOf(clientOf('', present, other), [host]);
+}
+
+function newLoginsOf(client: Client, hosts: readonly string[]): NewLogin[] {
+  return [...byUrls(client, hosts), ...byChangedValues(client)];
+}
+
 /** Finds a URL of these hosts whose user gets another password. A new user or database may come from a migration. */
 function byUrls({ name, known, gained }: Client, hosts: readonly string[]): NewLogin[] {
   const loginsIn = (texts: string[]): Login[] => texts.flatMap((text) => loginInUrl(text, hosts) ?? []);
@@ -222,12 +231,19 @@ function loginInUrl(text: string, hosts: readonly string[]): Login | null {
 function clientsOf(change: ComparedChange): Client[] {
   return [...change.next].map(([name, spec]) => {
     const running = change.present.find((one) => one.name === name);
-    const before = running === undefined ? [] : textsOf(storedSettings(change.view, running));
-    const after = textsOf(nextSettings(change, name, spec));
-    const [known = [], texts = []] = [before, after].map((all) => all.map(([, text]) => text));
-    const gained = texts.filter((text) => !known.includes(text));
-    return { name, known, texts, gained, values: [valuesIn(before), valuesIn(after)] };
+    return clientOf(
+      name,
+      running && storedSettings(change.view, running),
+      nextSettings(change, name, spec),
+    );
   });
+}
+
+function clientOf(name: string, present: Settings | undefined, next: Settings): Client {
+  const [before, after] = [present === undefined ? [] : textsOf(present), textsOf(next)];
+  const [known = [], texts = []] = [before, after].map((all) => all.map(([, text]) => text));
+  const gained = texts.filter((text) => !known.includes(text));
+  return { name, known, texts, gained, values: [valuesIn(before), valuesIn(after)] };
 }
 
 function nextSettings({ view, deployment }: ComparedChange, name: string, spec: Service): Settings {
