@@ -7,7 +7,7 @@ import { type DataPlace, ownDataPlaces, parentOf } from '../model/data/find-own-
 import type { OwnData } from '../model/data/own-data.ts';
 import { containerKeepsData, isDatabaseName, volumeKeyOf } from '../model/generated-keys.ts';
 import { openLiveTree } from './build/live-tree.ts';
-import { toLatin1, type Tree } from './build/tree.ts';
+import { toLatin1, type Tree, type TreeNode } from './build/tree.ts';
 import type { Engine } from './engine.ts';
 import { type VolumeDir, volumeDirAt } from './volume/volume-dir.ts';
 
@@ -18,6 +18,8 @@ const changesMax = 50_000;
 const placesMax = 20;
 /** A directory with more files than this has no database that only its first bytes reveal. */
 const headsInDirMax = 50;
+/** One look compares no more than this with the image, because it blocks the daemon meanwhile. */
+const comparedBytesMax = 20_000_000;
 
 /** The databases and uploads that a container has written outside of its mounts. A `named` path may be in a volume. */
 export async function findOwnData(
@@ -74,7 +76,8 @@ export async function placesOf(
     return tree;
   };
   try {
-    const own = open(upper);
+    const [own, layers] = [open(upper), lower.map(open)];
+    const isOfImage = imageCopies(own, layers);
     const [heads, counts, added] = [
       new Map<string, string>(),
       new Map<string, number>(),
@@ -84,12 +87,12 @@ export async function placesOf(
       const node = own.node(toLatin1(path.slice(1)));
       if (node?.kind === 'dir' && kind === 'added') added.add(path);
       if (node?.kind !== 'file' || targets.some((one) => isWithin(one, withoutLog(path)))) continue;
+      if (!named.some((one) => isWithin(one, path)) && isOfImage(node)) continue;
       const count = (counts.get(parentOf(path)) ?? 0) + 1;
       counts.set(parentOf(path), count);
       heads.set(path, count > headsInDirMax ? '' : headOf(own, node.path));
       if (heads.size >= limit) break;
     }
-    const layers = lower.map(open);
     const listed = new Map<string, string[]>();
     const namesInImage = (dir: string): string[] | null => {
       if (added.has(dir)) return null;
@@ -111,6 +114,26 @@ export async function placesOf(
   } finally {
     for (const tree of trees) tree.close();
   }
+}
+
+/** Returns a test for the files that are only copies of the image's, as after a build at the start. */
+function imageCopies(own: Tree, layers: readonly Tree[]): (file: TreeNode) => boolean {
+  let leftBytes = comparedBytesMax;
+  const contentOf = (tree: Tree, path: string): Buffer =>
+    Buffer.concat(Array.from(tree.content(path), (piece) => Buffer.from(piece)));
+  return ({ path, sizeBytes }) => {
+    try {
+      const layer = layers.find((one) => one.node(path) !== null);
+      const original = layer?.node(path);
+      if (layer === undefined || original?.kind !== 'file' || original.sizeBytes !== sizeBytes)
+        return false;
+      leftBytes -= sizeBytes;
+      return leftBytes >= 0 && contentOf(own, path).equals(contentOf(layer, path));
+    } catch {
+      // The container has just removed or replaced the file.
+      return false;
+    }
+  };
 }
 
 function headOf(tree: Tree, path: string): string {

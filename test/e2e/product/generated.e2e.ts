@@ -155,6 +155,17 @@ test('files that each container writes in the same way are kept once', async () 
   expect(outputs).toEqual([true, true, false, true]);
 }, 240_000);
 
+test('a file that equals the one of the image is no data', async () => {
+  writeFileSync(join(cwd, 'Dockerfile'), `${Dockerfile}RUN mkdir media && echo picture >media/a.png\n`);
+  await ok('deploy -p notes');
+  await inWeb('rm -r media; mkdir media; echo picture >media/a.png');
+  change('equal file');
+  expect(await ok('deploy -p notes')).not.toContain('/app/media');
+  await inWeb('echo pic2ure >media/a.png');
+  writeFileSync(join(cwd, 'Dockerfile'), Dockerfile);
+  expect(await ok('deploy -p notes')).toContain('/app/media');
+}, 240_000);
+
 test('`app rm` names the files outside volumes, and keeps them', async () => {
   await ok('deploy -p notes');
   await inWeb('echo rows >late.db');
