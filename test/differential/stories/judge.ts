@@ -223,6 +223,8 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // `up` fails for a service that it has just scaled to 0.
+  if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
   // `restart` starts a container while the one whose network it shares is down.
   if (docker.stderr.includes('namespace path: lstat')) return true;
   // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
