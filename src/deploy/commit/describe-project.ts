@@ -11,6 +11,7 @@ import type { LoadedProject } from '../load-project.ts';
 import { runningProject } from '../revisions/change-override.ts';
 import { summaryOf } from '../summary.ts';
 import { droppedInputs, type GivenInputs } from './dropped-inputs.ts';
+import { replacedImages } from './merged-databases.ts';
 
 /** `owner`: the application that has the settings of the repository. A preview has none of its own. */
 type Described = GivenInputs &
@@ -36,7 +37,8 @@ export async function* describeProject(
     const found = publicDatabase(name, { projectName: project.name, spec });
     if (found !== null) yield { kind: 'warning', message: `${found.cause}; ${found.fix}` };
   }
-  for (const message of droppedInputs(job, loaded)) yield { kind: 'warning', message };
+  for (const message of [...droppedInputs(job, loaded), ...(await replacedImages(loaded))])
+    yield { kind: 'warning', message };
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined || isGeneratedFile(configFiles)) return;

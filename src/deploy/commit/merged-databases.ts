@@ -1,11 +1,13 @@
 import type { Client } from '../../api/client.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, nullIfRefused } from '../../base/app-error.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
+import { isGeneratedFile } from '../../model/generated-keys.ts';
 import type { Project } from '../../model/project.ts';
 import { databaseNames, overridePath } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
-import type { LoadedProject } from '../load-project.ts';
+import { lastOf } from '../events.ts';
+import { type LoadedProject, loadProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
 import { runningProject } from '../revisions/change-override.ts';
 
@@ -39,6 +41,28 @@ export async function refuseMergedDatabases(
     });
     throw locatedError(refusalOf([problemAt(`services.${service}.${added[0]}`, error)]), files);
   }
+}
+
+/** Names the images of the compose file that give way to those of added databases. */
+export async function replacedImages({
+  source,
+  deployment: { project, configFiles },
+}: LoadedProject): Promise<string[]> {
+  const kinds = isGeneratedFile(configFiles) ? [] : databasesIn(source.override ?? '');
+  if (kinds.length === 0) return [];
+  const own = await lastOf(
+    loadProject({ ...source, override: '' }, { services: [], skipsEnvFiles: true }),
+  ).catch(nullIfRefused);
+  return kinds.flatMap((kind) => {
+    const { service } = databaseNames[kind];
+    const [written, image = ''] = [own?.deployment.project, project].map(
+      (one) => one?.services[service]?.image?.split('@')[0],
+    );
+    return written === undefined || `${image}-`.startsWith(`${written}-`)
+      ? []
+      : `service ${service} runs ${image} instead of ${written}, because the override file has it as an added database; ` +
+          `to use your own service: flotilla database rm ${kind} -p ${project.name}`;
+  });
 }
 
 /** Lists the keys with which a database would be another program, or more than one. */

@@ -124,9 +124,13 @@ async function isDeployed(
   return services.some((one) => one.serviceName === databaseNames[kind].service);
 }
 
-/** Removes the service of a database if it has stayed with other orphans, and says that its data stays. */
+/**
+ * Removes the service of a database if it has stayed with other orphans, and says that its data stays. A service of that
+ * name in the application's own files stays, too.
+ */
 async function* removeDatabase(client: Client<unknown>, project: string, kind: DatabaseKind): Reporting {
   const { service, volume } = databaseNames[kind];
+  if ((await runningProject(project, client))?.services[service] !== undefined) return;
   if (await isDeployed(client, project, kind))
     for await (const event of client.events(downProject, { project, body: { services: [service] } }))
       yield { kind: 'progress', step: 'change', event };
