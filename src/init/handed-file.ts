@@ -16,6 +16,7 @@ export function asGenerated(running: string, name: string): Generated {
     compose: withAdditions(text, [`services: {web: {${keepDataKey}: true}}`]) ?? text,
     dockerfile: null,
     context: '.',
+    start: '',
     workDir: null,
     port: readRunningFile(running).port,
     notes: ['Added databases, directories and domains stay in the override file on the server.'],

@@ -97,7 +97,11 @@ test.for([
 
 /** A checkout of `shop`, whose server has generated a file with these options. null: the server can't be reached. */
 function linked(options: object | null) {
-  const { cwd, initIn, read } = project({ ...server, 'a.js': 'process.env.DB_HOST' });
+  const { cwd, initIn, read } = project({
+    ...server,
+    'a.js': 'process.env.DB_HOST',
+    'site/index.html': '',
+  });
   const env = { HOME: project({}).cwd };
   storeLink(env, { directory: cwd, server: null, application: 'shop' });
   const { compose } = generate(sourceFolder(cwd), { ...options, isOneFile: true, suggest: String });
@@ -133,4 +137,10 @@ test('it says what another file than the running one lacks', async () => {
   expect(await linked(null).init()).toMatch(
     /^warning: .*not the one that shop was deployed with.*no route/,
   );
+});
+
+test('for another directory than that of the linked application, it asks for -p', async () => {
+  const output = await linked(remembered).init('--dir', 'site');
+  expect(output).toContain('is not built from site; deploy the new file with -p');
+  expect(output).not.toMatch(/--file|add shop/);
 });

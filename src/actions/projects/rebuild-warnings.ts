@@ -52,7 +52,7 @@ function strandedVolumes({ present: { name, projectName }, spec, before, next }:
   );
   return (from === '/' ? [] : (spec.volumes ?? []))
     .flatMap(({ type, source, target = '' }) => (type === 'volume' && source ? target : []))
-    .filter((target) => isWithin(from, target) && !isWithin(to, target))
+    .filter((target) => isWithin(from, target) && !(isWithin(from, to) && isWithin(to, target)))
     .map(
       (target) =>
         `${name} now works in ${to}, but its volume stays at ${target}. If it looks for those files in ` +

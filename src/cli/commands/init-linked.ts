@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { listProjects } from '../../api/projects.ts';
 import { readOverride, readRevision } from '../../api/revisions.ts';
 import { inspectCode } from '../../api/uploads.ts';
 import { isAppError } from '../../base/app-error.ts';
@@ -24,20 +25,37 @@ export type Linked = {
 };
 
 /** null: the directory is not that of a linked application, or the server doesn't tell, which gets a warning. */
-export async function linkedApplication(context: CliContext): Promise<Linked | null> {
+export async function linkedApplication(
+  context: CliContext,
+  typed: AppOptions | undefined,
+): Promise<Linked | null> {
   const { application: name = null, directory = '' } = findLink(context) ?? {};
   if (name === null) return null;
-  const warn = async (reason: string): Promise<void> =>
+  const warn = async (reason: string, of: string = name): Promise<void> =>
     context.err.write(
-      `warning: the new file is not the one that ${name} was deployed with, because ${reason}. It may lack ` +
-        'the variables of a database, such as DB_HOST, the migration, and the files of --volume\n',
+      `warning: the new file is not the one that ${of} was deployed with, because ${reason}. It may lack ` +
+        'the variables of a database, such as DB_HOST, and the migration, and may not find the files in its volumes\n',
     );
   try {
     followLink(context);
     const [client, project] = [await context.daemon(), { project: name }];
     const { files, options = {} } = await client.call(inspectCode, project);
     const { dir = '.' } = options;
-    if (![directory, resolve(directory, dir)].includes(context.cwd)) return null;
+    if (![directory, resolve(directory, dir)].includes(context.cwd)) {
+      for (const other of await client.call(listProjects, {})) {
+        const { dir: part = '.' } =
+          (await client.call(inspectCode, { project: other.name })).options ?? {};
+        if (resolve(directory, part) === context.cwd)
+          await warn('that is built from the top of the checkout', other.name);
+      }
+      return null;
+    }
+    if (typed?.dir !== undefined && resolve(directory, typed.dir) !== resolve(directory, dir)) {
+      await context.err.write(
+        `warning: this checkout is linked to ${name}, which is not built from ${typed.dir}; deploy the new file with -p\n`,
+      );
+      return null;
+    }
     const { revision } = await client.call(readRevision, project);
     if (
       revision === null &&

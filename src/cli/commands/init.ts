@@ -17,13 +17,13 @@ import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition } from '../define-command.ts';
 import { prompt } from '../prompt.ts';
-import { type Linked, linkedApplication } from './init-linked.ts';
+import { linkedApplication } from './init-linked.ts';
 
 export const initCommand: Definition = defineCommand(
   'init',
   async ({ options }, context) => {
     const typed = appOptionsOf({ options });
-    const linked = await linkedApplication(context);
+    const linked = await linkedApplication(context, typed);
     const cwd = linked?.directory ?? context.cwd;
     const given = { ...mergedAppOptions(linked?.options ?? {}, typed ?? {}), suggest };
     const folder = sourceFolder(cwd);
@@ -60,7 +60,9 @@ export const initCommand: Definition = defineCommand(
     if (generated.warnings.length + losses.length > 0)
       await context.err.write(`Before you run init with other options, remove ${made.join(', ')}\n`);
     const isPublished = files.some((one) => one.path === 'compose.override.yaml');
-    await context.out.write(nextSteps(generated, { name, isPublished, linked }));
+    const toName =
+      linked?.needsFileFlag === true ? relative(context.cwd, join(cwd, 'compose.yaml')) : null;
+    await context.out.write(nextSteps(generated, { name, isPublished, file: toName }));
   },
   (command) =>
     declareAppOptions(command).description(
@@ -122,8 +124,8 @@ function nextSteps(
   {
     name,
     isPublished,
-    linked,
-  }: { readonly name: string; readonly isPublished: boolean; readonly linked: Linked | null },
+    file,
+  }: { readonly name: string; readonly isPublished: boolean; readonly file: string | null },
 ): string {
   const address = port !== null && isPublished ? `, and open http://localhost:${hostPortOf(port)}` : '';
   const unknown = port === null ? ['The Dockerfile has no EXPOSE, so no port is published.'] : [];
@@ -133,7 +135,7 @@ function nextSteps(
     '',
     `To try it here, run flotilla compose up -d${address}`,
     'To deploy it, and to give it a domain:',
-    `  flotilla deploy${linked?.needsFileFlag === true ? ' --file compose.yaml' : ''}`,
+    `  flotilla deploy${file === null ? '' : ` --file ${file}`}`,
     `  flotilla domain add DOMAIN${port === null ? ' --port PORT' : ''}`,
     `To deploy each push, commit these files, and run: flotilla git add ${name} URL`,
     '',

@@ -87,7 +87,7 @@ async function* findFiles(
       yield {
         kind: 'warning',
         message:
-          `a generated file replaces ${running}, without the data of its volumes, which stay on the server; ` +
+          `a generated file replaces ${running} from now on, and any volume that it lacks stays on the server; ` +
           `to return to it: ${given.suggest(`--file ${shellWord(running)}`)}`,
       };
     return yield* generating;
@@ -204,8 +204,8 @@ export function chooseFile(
     code: 'CLI_NO_COMPOSE_FILE',
     ...(first === undefined
       ? {
-          message: `${message}, and a generated one would replace the services that ${owner} has`,
-          hint: 'commit the compose file again, or write a new one with flotilla init',
+          message: `${message}, but ${owner} runs from ${running}`,
+          hint: 'pull or commit that file again, or write a new one with flotilla init',
         }
       : {
           message: `${message}, but it has ${found.slice(0, 5).join(', ')}`,

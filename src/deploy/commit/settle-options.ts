@@ -8,7 +8,7 @@ import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
 import type { Route } from '../../model/ingress/ingress.ts';
 import { exposedPortsOf, routesOf } from '../../model/ingress/routes.ts';
-import type { Project } from '../../model/project.ts';
+import type { Mount, Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
 import { followingHostsIn, hostsIn } from '../../spec/print/edit-routes.ts';
@@ -45,13 +45,7 @@ export async function* withSettledOptions(
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))
       .deployment;
-    // A file that `init` has written keeps the links of the generated one.
-    const linked = Object.values(project.services).flatMap(({ volumes = [] }) =>
-      volumes.map((one) => one.target),
-    );
-    const volumes = named.filter(
-      (one) => !linked.some((target) => target?.endsWith(volumePath(one, '/') + linkedSuffix)),
-    );
+    const volumes = await withoutKeptFiles(named, project, client);
     const additions = yield* newDatabases(project, override, options);
     additions.push(...(await routesToFollow(project, override, client)));
     for (const path of volumes.map((one) => (workDir == null ? one : volumePath(one, workDir)))) {
@@ -75,6 +69,39 @@ export async function* withSettledOptions(
     throw new AppError({ code: error.code, message: error.message, hint });
   }
   return { ...source, override: await overrideOf(owner, client) };
+}
+
+/**
+ * Leaves out the single files whose volume the project mounts, as a file of `init` does.
+ * Errors: CLUSTER_SETTINGS_UNFIT if it lacks the volume that has such a file.
+ */
+async function withoutKeptFiles(
+  paths: readonly string[],
+  project: Project,
+  client: Client<unknown>,
+): Promise<string[]> {
+  const mountsOf = (of: Project | null): Mount[] =>
+    Object.values(of?.services ?? {}).flatMap((one) => one.volumes ?? []);
+  const running = paths.some(isLinkedFile) ? await runningProject(project.name, client) : null;
+  return paths.filter((path) => {
+    const isOfFile = (one: Mount): boolean =>
+      one.target?.endsWith(volumePath(path, '/') + linkedSuffix) === true;
+    const kept = mountsOf(running).find(isOfFile);
+    if (
+      mountsOf(project).some(
+        (one) => isOfFile(one) || (kept !== undefined && one.source === kept.source),
+      )
+    )
+      return false;
+    if (kept === undefined) return true;
+    throw new AppError({
+      code: 'CLUSTER_SETTINGS_UNFIT',
+      message: `the volume ${kept.source} has the file ${path}, but the compose file does not mount it`,
+      hint:
+        `declare that volume, mount it as ${kept.source}:${kept.target}, and let the program use the file there; ` +
+        'or remove the compose file, and begin with the one that flotilla init writes',
+    });
+  });
 }
 
 /**
