@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
+import { sha256Hex } from '../../src/base/sha256.ts';
 import { dumpOf, loadHintOf, withStoredRecipes } from '../../src/model/backups/backup-key.ts';
-import { loadCommandOf, storedRecipe } from '../../src/model/backups/recipes/recipes.ts';
+import {
+  loadCommandOf,
+  recipeNames,
+  recipeToRun,
+  storedRecipe,
+} from '../../src/model/backups/recipes/recipes.ts';
 import { formerRecipes } from '../former-recipes.ts';
 import { loadFiles } from './load-files.ts';
 
@@ -37,7 +43,7 @@ test.for<[string, unknown, string]>([
 ])('%s stands for the recipe of this release', ([, value, name]) => {
   const project = projectWith(value);
   for (const form of [project, withStoredRecipes(project)]) {
-    expect(dumpOf(form, 'data')).toEqual({ ...storedRecipe(name), service: 'db' });
+    expect(dumpOf(form, 'data')).toEqual({ ...recipeToRun(name), service: 'db' });
     expect(loadHintOf(form.volumes.data)).toBe(`recipe:${name}`);
   }
 });
@@ -75,4 +81,9 @@ test.for<[string, string, RegExp]>([
     (one) => `${one.line}: ${one.message} (${one.hint})`,
   );
   expect(problems).toEqual([expect.stringMatching(expected)]);
+});
+
+test('the stored form of each recipe is that of 0.7.0, so that no volume counts as changed after an upgrade', () => {
+  const digests = recipeNames.map((name) => sha256Hex(JSON.stringify(storedRecipe(name))).slice(0, 12));
+  expect(digests.join(' ')).toBe('b93363e8f1ec 313aec07431d');
 });

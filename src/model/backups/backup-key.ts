@@ -8,6 +8,7 @@ import {
   loadFlagOf,
   recipeNames,
   recipeOf,
+  recipeToRun,
   storedRecipe,
 } from './recipes/recipes.ts';
 
@@ -91,10 +92,10 @@ function mappingOf(declared: Extensions | undefined): Readonly<Record<string, un
 }
 
 function commandsOf({ recipe, dump, load }: Readonly<Record<string, unknown>>): DumpCommands | null {
-  if (isRecipeName(recipe)) return storedRecipe(recipe);
+  if (isRecipeName(recipe)) return recipeToRun(recipe);
   if (typeof dump !== 'string' || typeof load !== 'string') return null;
   const name = recipeOf({ dump, load });
-  return name === null ? { dump, load } : storedRecipe(name);
+  return name === null ? { dump, load } : recipeToRun(name);
 }
 
 export function backupKeyProblems(project: Project): BackupKeyProblem[] {

@@ -1,4 +1,4 @@
-import { postgresDump, postgresLogin } from './postgres.ts';
+import { postgresDump, postgresLogin, postgresOmissions } from './postgres.ts';
 
 /* The shell scripts with which `database upgrade` surrounds the recipe of PostgreSQL. */
 
@@ -61,7 +61,7 @@ done
 echo closed
 `;
 
-export const dumpForUpgrade: string = enter + postgresDump;
+export const dumpForUpgrade: string = enter + postgresDump + postgresOmissions;
 
 /**
  * Prints the number of rows, and a checksum of their numbers by table. It skips the tables of extensions, which may

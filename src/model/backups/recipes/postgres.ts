@@ -14,9 +14,11 @@ ${awaitFinalServer('pg_isready')}
 sql -d template1 -c '' 2>/dev/null || export PGHOST=127.0.0.1
 `;
 
-/** The settings of ALTER SYSTEM are in no dump. This one ends with a statement that names them when it is loaded. */
 export const postgresDump: string = `${postgresLogin}pg_dumpall -w --clean --if-exists
-sql -d template1 -c "SELECT format('DO %L;', format('BEGIN RAISE WARNING %L; END',
+`;
+
+/** Follows a dump, and names what that lacks. The settings of ALTER SYSTEM are named when the dump is loaded. */
+export const postgresOmissions: string = `sql -d template1 -c "SELECT format('DO %L;', format('BEGIN RAISE WARNING %L; END',
   'a dump lacks the settings of ALTER SYSTEM, so set these again: ' || string_agg(name, ', ')))
   FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' HAVING count(*) > 0"
 sql -d template1 -c "SELECT 'a dump lacks these databases, which have ALLOW_CONNECTIONS false: '

@@ -1,5 +1,5 @@
 import { mariadbDump, mariadbLoad } from './mariadb.ts';
-import { postgresDump, postgresLoad, postgresLoadOfOneDatabase } from './postgres.ts';
+import { postgresDump, postgresLoad, postgresLoadOfOneDatabase, postgresOmissions } from './postgres.ts';
 
 /**
  * A recipe is a pair of commands that dump and load one kind of database. Compose files name it, and the leader runs
@@ -61,6 +61,12 @@ export function isRecipeName(value: unknown): value is RecipeName {
 export function storedRecipe(name: RecipeName): DumpCommands {
   const { dump, load } = recipes[name];
   return { dump: nameLine(name) + dump, load: nameLine(name) + load };
+}
+
+/** A recipe as it is run. The stored form has less, because each change of it would count as a change of the volume. */
+export function recipeToRun(name: RecipeName): DumpCommands {
+  const { dump, load } = storedRecipe(name);
+  return { dump: name === 'postgres' ? dump + postgresOmissions : dump, load };
 }
 
 /** The recipe that these commands stand for; null if they are the user's own. */
