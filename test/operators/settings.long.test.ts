@@ -183,6 +183,17 @@ describe('the daemon', () => {
     expect(state()).toEqual({ web: { CODE: '2', OF: 'override' }, cache: { A: '1' } });
   });
 
+  test('names a new value that `environment` overrides, once', async () => {
+    const { up, run, dotenv } = await shop();
+    dotenv(null);
+    await run('env set app OTHER=first');
+    await up({ web: { ...web({ URL: 'own' }), env_file: '.env' } });
+    await run('env set app URL=managed OTHER=second');
+    expect((await run('env apply app')).match(/new value of \w+/g)).toEqual(['new value of URL']);
+    expect(await run('env ls app')).toMatch(/^OTHER +second *\nURL +managed +overridden/m);
+    expect(await run('env apply app')).not.toContain('warning');
+  });
+
   test('reports settings that the running revision lacks', async () => {
     const { up, run, attempt, override } = await shop();
     await run('env set app KEY=old');

@@ -24,6 +24,7 @@ import {
 } from '../../model/revisions/variables.ts';
 import { sourceRecords, type StoredSource } from '../git/records.ts';
 import { sourcesLeftRunning, storedRevision } from '../../cluster/decide/revisions/stored-revision.ts';
+import type { Service } from '../../model/project.ts';
 
 // Version 0.2.0 has production's variables in the settings of a repository. So that such a leader can still deploy
 // it, the settings have a copy of them. What only the settings have, or have with another value, counts as set.
@@ -73,16 +74,25 @@ export function listedVariables(queries: Queries, place: Place): Record<string, 
   const isProduction = (place.set ?? 'production') === 'production';
   const source = isProduction ? storedRevision(queries.view(), place.project, null)?.source : null;
   const sources = source == null ? [] : [source, ...sourcesLeftRunning(queries.view(), place.project)];
+  const specs = source == null ? [] : queries.services(place.project).map((one) => one.spec);
   return Object.fromEntries(
     Object.entries(variablesOf(queries, place)).map(([name, one]) => [
       name,
       {
         ...one,
         value: one.isSecret === true ? '' : one.value,
-        notInEffect: whyNotInEffect(sources, name, one),
+        notInEffect:
+          whyNotInEffect(sources, name, one) ??
+          (isShadowed(specs, name, one) ? 'overridden' : undefined),
       },
     ]),
   );
+}
+
+/** Whether a service has another value under the variable's name, and no service has its value anywhere. */
+function isShadowed(specs: readonly Service[], name: string, { value }: Variable): boolean {
+  const text = JSON.stringify(value).slice(1, -1);
+  return specs.some((one) => one.environment?.[name] != null) && !JSON.stringify(specs).includes(text);
 }
 
 /** In: the source of the present revision, and then those of other revisions that containers run. */

@@ -44,7 +44,7 @@ export const variableRecords: Collection<Variables> = /*@__PURE__*/ collection('
 
 export const effectTexts = {
   changed: 'not applied yet',
-  overridden: 'overridden by the shell or --env-file',
+  overridden: 'overridden by the shell or --env-file, or by `environment`',
   unused: 'new, or not used by the running revision',
 } as const;
 

@@ -6,6 +6,7 @@ import {
   effectTexts,
   valuesOf,
   type Variable,
+  type Variables,
   type VariableSet,
   variableSets,
 } from '../../../model/revisions/variables.ts';
@@ -179,7 +180,14 @@ async function runApply({ args: [project = ''] }: Parsed, context: CliContext): 
   await awaitRuns(context, project);
   context.messages.projectDir = revision.source?.workingDir;
   const { up } = await import('../../compose/up.ts');
+  const list = async (): Promise<Variables> => (await context.daemon()).call(listVariables, { project });
+  const before = await list();
   await up(context, { projectName: project, isOfRevision: true }, [], { atomic: true });
+  for (const [name, { notInEffect }] of Object.entries(await list()))
+    if (notInEffect === 'overridden' && before[name]?.notInEffect !== notInEffect)
+      await context.err.write(
+        `warning: no container has the new value of ${name}, which is ${effectTexts.overridden}\n`,
+      );
 }
 
 async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
