@@ -30,7 +30,7 @@ export function newFiles(folder: Folder, generated: Generated, options: Options)
   const files = [...secrets.files];
   if (dockerfile !== null) files.push({ path: inContext(generated, 'Dockerfile'), text: dockerfile });
   files.push(...dockerignoreOf(folder, generated, options));
-  if (port !== null && !overrideNames.some((one) => names.includes(one))) {
+  if (port !== null && options.isKept !== true && !overrideNames.some((one) => names.includes(one))) {
     const ports = { port: String(port), hostPort: String(hostPortOf(port)) };
     files.push({ path: 'compose.override.yaml', text: fill('compose.override.yaml', ports) });
   }

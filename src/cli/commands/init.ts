@@ -62,7 +62,12 @@ export const initCommand: Definition = defineCommand(
     const isPublished = files.some((one) => one.path === 'compose.override.yaml');
     const toName =
       linked?.needsFileFlag === true ? relative(context.cwd, join(cwd, 'compose.yaml')) : null;
-    await context.out.write(nextSteps(generated, { name, isPublished, file: toName }));
+    const deploy = `flotilla deploy${toName === null ? '' : ` --file ${toName}`}`;
+    // The file that runs lacks its databases and its domains, which are on the server.
+    const steps = isKept
+      ? ['', `To deploy it: ${deploy}`]
+      : nextSteps(generated, { name, isPublished, deploy });
+    await context.out.write([...generated.notes, ...steps, ''].join('\n'));
   },
   (command) =>
     declareAppOptions(command).description(
@@ -120,24 +125,22 @@ function write(dir: string, { path, text: content, isSecret }: NewFile): void {
 }
 
 function nextSteps(
-  { notes, port }: Generated,
+  { port }: Generated,
   {
     name,
     isPublished,
-    file,
-  }: { readonly name: string; readonly isPublished: boolean; readonly file: string | null },
-): string {
+    deploy,
+  }: { readonly name: string; readonly isPublished: boolean; readonly deploy: string },
+): string[] {
   const address = port !== null && isPublished ? `, and open http://localhost:${hostPortOf(port)}` : '';
   const unknown = port === null ? ['The Dockerfile has no EXPOSE, so no port is published.'] : [];
   return [
-    ...notes,
     ...unknown,
     '',
     `To try it here, run flotilla compose up -d${address}`,
     'To deploy it, and to give it a domain:',
-    `  flotilla deploy${file === null ? '' : ` --file ${file}`}`,
+    `  ${deploy}`,
     `  flotilla domain add DOMAIN${port === null ? ' --port PORT' : ''}`,
     `To deploy each push, commit these files, and run: flotilla git add ${name} URL`,
-    '',
-  ].join('\n');
+  ];
 }
