@@ -19,6 +19,13 @@ export class ProjectError extends AppError {
 /** The file is on no disk, and may be older than the files that it no longer fits. */
 function withOverrideHint(reason: Diagnostic): Diagnostic {
   if (reason.file !== overridePath) return reason;
+  if (reason.fact?.kind === 'no-image')
+    return {
+      ...reason,
+      hint:
+        `the application's override file has settings for ${reason.fact.service}, such as a domain, so the compose file ` +
+        'needs a service of that name. To rename it, deploy both services, and then move the settings in that file',
+    };
   const own = "this is the application's override file: see flotilla override --help";
   return { ...reason, hint: reason.hint === undefined ? own : `${own}; ${reason.hint}` };
 }

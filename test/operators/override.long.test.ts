@@ -201,6 +201,8 @@ describe('an override file', () => {
     const { run, write, attempt } = await shop();
     await run('ingress add app shop.localhost');
     write({ site: web });
-    expect(await attempt('compose up -d')).toMatch(/^failed[^]*application's override file/);
+    expect(await attempt('compose up -d')).toMatch(
+      /^failed[^]*application's override file has settings for web/,
+    );
   });
 });

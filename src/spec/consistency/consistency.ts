@@ -313,10 +313,10 @@ function checkMounts(service: Service, add: Add): void {
     if (earlier !== undefined)
       add(
         path,
-        `the target \`${target}\` is already mounted by ${earlier}`,
+        `the target \`${target}\` is already mounted by an item in ${earlier}`,
         'each target can be mounted once',
       );
-    else targets.set(target, path.join('.'));
+    else targets.set(target, path[0] ?? '');
   };
   service.tmpfs?.forEach((mount, index) => take(mount.split(':')[0] ?? mount, ['tmpfs', String(index)]));
   service.volumes?.forEach((mount, index) => take(mount.target ?? '', ['volumes', String(index)]));
