@@ -300,6 +300,15 @@ test.for([[[]], [['redis']], [['mariadb']], [['postgres', 'redis']]])(
   },
 );
 
+test.for(['{x-standby: {}}', 'null'])(
+  'a database that comes back gets its recipe beside %s',
+  (declared) => {
+    const saved = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
+    const restored = withRemovedDatabases(`volumes: {db-data: ${declared}}`, saved);
+    expect(parse(restored).volumes['db-data']).toEqual({ ...parse(declared), 'x-backup': 'postgres' });
+  },
+);
+
 test.for([
   ['/app/db.json.volume', true],
   ['/app/uploads', false],

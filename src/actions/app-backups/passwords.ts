@@ -3,6 +3,7 @@ import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { loadCommandOf, recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
+import { isGeneratedService } from '../../model/generated-keys.ts';
 import type { Variables } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
 
@@ -45,13 +46,17 @@ export function warnOfPasswords(
   const keptValues = kept.flatMap((name) =>
     changedPasswords(saved, present, name).map(([, value]) => value),
   );
-  for (const [name, { volumes = [] }] of Object.entries(present.deployment.project.services)) {
+  for (const [name, spec] of Object.entries(present.deployment.project.services)) {
     if (!Object.hasOwn(saved.deployment.project.services, name) || kept.includes(name)) continue;
     const former = settingsOf(saved.deployment, name);
     const keys = changedPasswords(saved, present, name).flatMap(([key, value]) =>
       key in former && !replaced.includes(value) && !keptValues.includes(value) ? key : [],
     );
-    if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
+    if (
+      keys.length > 0 &&
+      !isGeneratedService(spec) &&
+      spec.volumes?.some((one) => one.read_only !== true)
+    )
       warn(
         command,
         `service ${name} had a different ${keys.join(' and ')} in the backup. If it is a database, the restored data ` +

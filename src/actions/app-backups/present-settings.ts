@@ -6,7 +6,7 @@ import { fileKeysOf, volumeKeysOf } from '../../cluster/decide/stack-refs.ts';
 import { isLimited } from '../../model/access/user.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { recipeOf } from '../../model/backups/recipes/recipes.ts';
-import { databaseNamed, isDataDir } from '../../model/data/databases.ts';
+import { databaseNamed, databaseWithDir, isDataDir } from '../../model/data/databases.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import {
   configKeysOf,
@@ -178,8 +178,9 @@ function withMounts(
       parts.some(
         (one) => one.kind === 'anonymous' && one.owner?.serviceName === name && isWithin(one.name, path),
       ) ||
-      // Another version of a database has its files in another directory.
-      (database?.isServer === true && isDataDir(database, path));
+      // Another version or kind of database has its files in another directory.
+      (database?.isServer === true &&
+        (isDataDir(database, path) || databaseWithDir(path) !== undefined));
     const volumes = (present.project.services[name]?.volumes ?? []).filter(
       ({ target = '' }) => ends.includes(cleanPath(target)) && !isTaken(cleanPath(target)),
     );

@@ -66,7 +66,12 @@ export function withRemovedDatabases(text: string, former: string): string {
         .map((one) => variableEdit(document, ['services', client], one)),
       ...copy('services', client, 'depends_on', service),
     ]);
-    return edited(rest, [...copy('services', service), ...copy('volumes', volume), ...ofClients]);
+    return edited(rest, [
+      ...copy('services', service),
+      ...copy('volumes', volume),
+      ...copy('volumes', volume, 'x-backup'),
+      ...ofClients,
+    ]);
   }, text);
 }
 
