@@ -37,7 +37,8 @@ export function generate(top: Folder, given: GenerateOptions): Generated {
   if (dir !== '.' && folder.names('.').length === 0)
     throw unknownProject(
       `there is no directory ${dir}`,
-      projectsBelow(top, { ...options, dir: '.' }) ?? options.suggest("--dir ''"),
+      // The likeliest directory may be that of another application.
+      projectsBelow(top, { ...options, dir: '.' }, 'DIRECTORY') ?? options.suggest("--dir ''"),
     );
   const recipe =
     running?.edition === edition ? recipeKeeping(folder, running, options) : recipeOf(folder, options);

@@ -62,8 +62,12 @@ export function projectDirs(folder: Folder): string[] {
   ];
 }
 
-/** Says how to choose one of the projects in subdirectories; null if there is none. */
-export function projectsBelow(folder: Folder, { dir = '.', suggest }: RecipeOptions): string | null {
+/** Says how to choose one of the projects in subdirectories; null if there is none. `choice` replaces the likeliest. */
+export function projectsBelow(
+  folder: Folder,
+  { dir = '.', suggest }: RecipeOptions,
+  choice?: string,
+): string | null {
   const starts = (one: string): number => {
     const line = folder.text(`${one}/package.json`) === null ? 'unknown' : startScriptIn(folder, one);
     return Number(line !== '' && !isForDevelopment(line));
@@ -74,6 +78,6 @@ export function projectsBelow(folder: Folder, { dir = '.', suggest }: RecipeOpti
   if (all[0] === undefined) return null;
   return (
     `choose the directory of the application (${all.slice(0, 5).join(', ')}): ` +
-    suggest(`--dir ${shellWord(all[0])}`)
+    suggest(`--dir ${shellWord(choice ?? all[0])}`)
   );
 }

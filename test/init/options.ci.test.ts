@@ -23,6 +23,15 @@ test('a generated file stays the same when its directory of --volume has moved i
   expect(next).toBe(first);
 });
 
+test('the hint for a directory that is gone proposes no other one', async () => {
+  const manifest = server['package.json'];
+  await expect(
+    run({ 'apps/api/package.json': manifest, 'apps/new/package.json': manifest }, { dir: 'apps/old' }),
+  ).rejects.toMatchObject({
+    hint: expect.stringMatching(/apps\/api, apps\/new.*--dir DIRECTORY$/),
+  });
+});
+
 test('a release and a worker get the tools, and the database of the override file', async () => {
   const override = withAdditions('', databaseFiles({ kind: 'postgres' }, ['web']));
   const { web, migrate, mailer } = (await run({ ...server, Procfile }, { override })).services;
