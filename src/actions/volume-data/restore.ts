@@ -1,5 +1,6 @@
 import type { restoreVolume } from '../../api/volume-data.ts';
 import type { ValueOf } from '../../base/shape.ts';
+import { changedAccountsOf } from '../../cluster/decide/harms/former-logins.ts';
 import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { DataLock } from '../../manager/data-lock.ts';
 import type { Hold } from '../../manager/holds.ts';
@@ -80,7 +81,9 @@ export async function restore(
       id,
       from,
       ...given,
-      ...(given.command !== undefined && { command: givenLoadCommand(given.command) }),
+      ...(given.command !== undefined && {
+        command: givenLoadCommand(given.command, hasNewPassword(own, name)),
+      }),
     });
     const isPart = given.snapshot !== undefined && !snapshot.startsWith(given.snapshot.slice(0, 8));
     return {
@@ -95,6 +98,18 @@ export async function restore(
     askRestic(own, to, { kind: 'open', repository: given.repository, isToCreate: false });
   using _reading = await lockRepository(command, 'reading', given.repository);
   await restoreVolumeFrom(command, { name, node }, { open, fetch, command: given.command });
+}
+
+/** Whether the database of a volume has had another password, which its dump may have. */
+function hasNewPassword({ context: { queries }, holds }: Command, volume: string): boolean {
+  const { id } = holds.volume(volume);
+  return queries
+    .all('service')
+    .some(
+      (one) =>
+        Object.values(one.refs.volumes).includes(id) &&
+        changedAccountsOf(queries.view(), one).length > 0,
+    );
 }
 
 /** A copy of another volume only gives its host name to the like-named services that mount the copy. */

@@ -180,6 +180,9 @@ test("the guide's commands for MariaDB keep the rows, and change the password", 
   await ok('env set blog --from-revision 1 DB_ROOT_PASSWORD');
   await ok('env apply blog');
   expect(await mariadb('select i from posts')).toBe('7');
+  // That dump has the former password.
+  await ok('volume restore blog_db-data --load recipe:mariadb');
+  expect(await mariadb('select i from posts')).toBe('7');
 });
 
 test('Redis follows a tag that has moved', async () => {

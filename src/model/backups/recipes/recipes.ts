@@ -96,9 +96,9 @@ export function loadFlagOf(name: RecipeName): string {
 }
 
 /** The shell command for a value of `--load`. */
-export function givenLoadCommand(given: string): string {
+export function givenLoadCommand(given: string, keepsLogins: boolean = false): string {
   const name = recipeNames.find((one) => given === loadFlagOf(one));
-  return name === undefined ? given : loadCommandOf(storedRecipe(name), { keepsLogins: false });
+  return name === undefined ? given : loadCommandOf(storedRecipe(name), { keepsLogins });
 }
 
 /** NOTE: stored revisions and backups have this line, so it must never change. */
