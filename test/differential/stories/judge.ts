@@ -17,7 +17,7 @@ import {
   type Turn,
   verbOf,
 } from './turn.ts';
-import { checkoutOf, hasBrokenVersion, needsOf } from './workspace.ts';
+import { checkoutOf, hasBrokenVersion, isBroken, needsOf } from './workspace.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -67,7 +67,10 @@ export async function judge(
         ...lostData(one, stage),
         ...(await silentPorts(one)),
         ...(await silentNames(one)),
-      ].filter((found) => !failures.some((known) => isSame(found, known))),
+      ].filter(
+        (found) =>
+          !followsInterruption(found, one, turns) && !failures.some((known) => isSame(found, known)),
+      ),
     );
     failures.push(...findings.map((one) => ({ ...one, turn })));
     turns.push(turn);
@@ -142,7 +145,22 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
       !followsReplacement(one, turn, former) &&
       !followsDependency(one, turn) &&
+      !followsCrash(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
+  );
+}
+
+/** Whether a service starts that was only created after the last step, whose deployment has gone on after Ctrl-C. */
+function followsInterruption(
+  { aspect, service }: Finding,
+  { ours }: Turn,
+  former: readonly Turn[],
+): boolean {
+  const isWaiting = containersOf(ours.before, service).every((one) => one.state === 'created');
+  return (
+    /^(?:state|law 1)$/.test(aspect) &&
+    isWaiting &&
+    former.at(-1)?.step.startsWith('interrupt ') === true
   );
 }
 
@@ -162,6 +180,18 @@ function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
       (one) =>
         hasOtherExit(one) && (isDeployed(one) || new RegExp(`^service .* ${name}\\b`).test(one.step)),
     );
+}
+
+/**
+ * Whether a difference comes from a version that crashes. Its files can only be seen between two crashes, and only
+ * Docker starts it again after a failed update.
+ */
+function followsCrash({ aspect, service, ours }: Difference, { docker }: Turn): boolean {
+  const isCrashing = containersOf(docker.after, service).some((one) => one.state === 'crashing');
+  const hasFailedBefore = isBroken(JSON.stringify(containersOf(docker.before, service)));
+  return (
+    isCrashing && (aspect === 'data' || (aspect === 'state' && hasFailedBefore && ours === 'serving'))
+  );
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */
@@ -229,7 +259,10 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   if (docker.stderr.includes('namespace path: lstat')) return true;
   // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
   if (step.includes('--dry-run'))
-    return aspect === 'exit' && (docker.code !== 1 || docker.stderr.includes('No such image'));
+    return (
+      aspect === 'exit' &&
+      (docker.code !== 1 || /No such image|dependency failed to start/.test(docker.stderr))
+    );
   // If it scales outdated replicas down, Docker Compose may keep the anonymous volume of the last instead of the first.
   const isScaledDown =
     containersOf(docker.after, service).length < containersOf(docker.before, service).length;
@@ -259,9 +292,12 @@ function lostData(turn: Turn, stage: Stage): Finding[] {
     containersOf(scene, service).flatMap(({ data }) =>
       Object.values(data).filter((one) => /^(?:data|anonymous) /.test(one)),
     );
-  // `down -v` of all services also asks for the removal of their one-off containers.
-  const isAsked = (service: string): boolean =>
-    service.endsWith('/run') && turn.step.endsWith('down -v');
+  // `down -v` of all services also asks for the removal of their one-off containers, and so does `--rm` at a reboot.
+  const isRemoving =
+    turn.step === 'reboot'
+      ? turn.earlier.some((one) => one.includes('run -d --rm'))
+      : turn.step.endsWith('down -v');
+  const isAsked = (service: string): boolean => service.endsWith('/run') && isRemoving;
   return servicesIn(ours.before)
     .filter((one) => !isAsked(one))
     .flatMap((service) =>
