@@ -72,7 +72,7 @@ describe('a domain that a command adds', () => {
     await run('domain add app shop.localhost --port 3000');
     await run('domain add app fixed.localhost --port 9090');
     write({ web: { ...web, expose: ['80'] } });
-    await run('compose up -d');
+    expect(await run('compose up -d')).toMatch(/shop.localhost +Moved from port 3000 to 80 of web/);
     expect(routes()).toEqual(['shop.localhost web:80', 'fixed.localhost web:9090']);
     await run('rollback -p app');
     expect(routes()).toEqual(['shop.localhost web:3000', 'fixed.localhost web:9090']);
@@ -86,6 +86,9 @@ describe('a domain that a command adds', () => {
       await run('compose up -d');
       expect(routes()).toEqual([`shop.localhost web:${port}`]);
     }
+    write({ web: { ...web, ports: ['127.0.0.1:3000:3000'], expose: ['9464'] } });
+    await run('compose up -d');
+    expect(routes()).toEqual(['shop.localhost web:3000']);
   });
 
   test('is named before a new file drops it, with the way to get it back', async () => {

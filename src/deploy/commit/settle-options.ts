@@ -7,7 +7,7 @@ import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
 import type { Route } from '../../model/ingress/ingress.ts';
-import { exposedPortsOf, routesOf } from '../../model/ingress/routes.ts';
+import { onlyPortOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Mount, Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
@@ -115,15 +115,15 @@ async function routesToFollow(
 ): Promise<OverrideAddition[]> {
   const [hosts, following] = [hostsIn(override), followingHostsIn(override)];
   const doubtful = Object.entries(services).flatMap(([service, spec]) => {
-    const exposed = exposedPortsOf(spec);
+    const exposed = onlyPortOf(spec);
     const isDoubtful = ({ host, port }: Route): boolean =>
-      exposed.length === 1 ? hosts.includes(host) && exposed[0] !== port : following.includes(host);
+      exposed === undefined ? following.includes(host) : hosts.includes(host) && exposed !== port;
     return routesOf(spec).flatMap((route) => (isDoubtful(route) ? { ...route, service } : []));
   });
   const running = doubtful.length === 0 ? null : await runningProject(name, client);
   return doubtful.flatMap(({ service, host, port: stored }) => {
-    const [port, another] = exposedPortsOf(running?.services[service] ?? {});
-    if (port === undefined || another !== undefined) return [];
+    const port = onlyPortOf(running?.services[service]);
+    if (port === undefined) return [];
     const isNeeded = following.includes(host) ? stored !== port : stored === port;
     return isNeeded ? { kind: 'following', host, port } : [];
   });

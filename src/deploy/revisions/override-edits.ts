@@ -1,7 +1,13 @@
 import { AppError } from '../../base/app-error.ts';
 import { wrongInput } from '../../base/error-fact.ts';
 import { badRequest } from '../../base/bad-request.ts';
-import { exposedPortsOf, hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
+import {
+  hostOfPasted,
+  hostPattern,
+  namedPortsOf,
+  onlyPortOf,
+  routesOf,
+} from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { type OverrideEdit, overrideEditSteps } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
@@ -135,8 +141,8 @@ async function targetOf(
   const named = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
   const ports = named.length > 0 ? named : [...new Set(await exposedPorts?.(service))];
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
-  const isExposed = String(exposedPortsOf(services?.[service] ?? {})) === String(port);
-  if (port !== undefined) return { service, port, isFollowing: isExposed };
+  if (port !== undefined)
+    return { service, port, isFollowing: port === onlyPortOf(services?.[service]) };
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',
     message: `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,
@@ -148,8 +154,5 @@ async function targetOf(
 /** The ports of its routes, or else those that it publishes or exposes over TCP. */
 function portsOf(service: Service): number[] {
   const routed = routesOf(service).map((one) => one.port);
-  const published = (service.ports ?? []).flatMap((one) =>
-    one.protocol === 'udp' ? [] : (one.target ?? []),
-  );
-  return [...new Set(routed.length > 0 ? routed : [...published, ...exposedPortsOf(service)])];
+  return routed.length > 0 ? [...new Set(routed)] : namedPortsOf(service);
 }

@@ -49,16 +49,26 @@ const validRoutes = derived((given: readonly unknown[]): readonly Route[] => {
   return routes.map((one) => withInherited(one, routes));
 });
 
-/** The TCP ports of `expose`, without ranges. */
-export function exposedPortsOf({ expose = [] }: Pick<Service, 'expose'>): number[] {
-  return [...new Set(expose.flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? []).map(Number))];
+/** The TCP ports that a service publishes or exposes, without ranges of `expose`. */
+export function namedPortsOf({ ports = [], expose = [] }: Partial<Service>): number[] {
+  const published = ports.flatMap((one) => (one.protocol === 'udp' ? [] : (one.target ?? [])));
+  const exposed = expose.flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? []).map(Number);
+  return [...new Set([...published, ...exposed])];
+}
+
+/** The port that a route can follow: the one in `expose`, if the service names no other. */
+export function onlyPortOf(spec: Partial<Service> = {}): number | undefined {
+  const [port, another] = namedPortsOf(spec);
+  return another === undefined && namedPortsOf({ expose: spec.expose ?? [] }).length > 0
+    ? port
+    : undefined;
 }
 
 /** Gives the routes of these hosts the only port that their service exposes, so that it can change with the code. */
 export function withExposedPorts(project: Project, hosts: readonly string[]): Project {
   const services = Object.entries(project.services).map(([name, spec]): [string, Service] => {
-    const [given, [port, another]] = [spec['x-ingress'], exposedPortsOf(spec)];
-    if (!Array.isArray(given) || port === undefined || another !== undefined) return [name, spec];
+    const [given, port] = [spec['x-ingress'], onlyPortOf(spec)];
+    if (!Array.isArray(given) || port === undefined) return [name, spec];
     const routes = given.map((one) =>
       isRecord(one) && hosts.includes(String(one['host'])) ? { ...one, port } : one,
     );

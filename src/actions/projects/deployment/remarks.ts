@@ -1,4 +1,6 @@
 import type { ChangeEvent } from '../../../model/progress.ts';
+import { isSamePlace } from '../../../model/ingress/moved-routes.ts';
+import { routesOf } from '../../../model/ingress/routes.ts';
 import { standbyKey } from '../../../model/standby/policy.ts';
 import { routeEvents } from '../../ingress/in-deployments.ts';
 import { trafficWarnings } from '../../networks/traffic.ts';
@@ -27,6 +29,7 @@ export const deploymentRemarks: Remarks = {
     pausedContainers,
     failoverRisks,
     publicDatabases,
+    movedRoutes,
     routes,
     routedPorts,
     firstVisits,
@@ -98,6 +101,21 @@ function movedTags({ context: { queries }, deployment, before }: Applied): Event
     text: 'Changed',
     details,
   }));
+}
+
+/** Names the routes that lead to another port than before, which they may have followed by themselves. */
+function movedRoutes({ context: { queries }, deployment, before }: Applied): Events {
+  const former = before === null ? {} : versionsOf(queries.view(), before);
+  return queries.services(deployment.project.name).flatMap(({ name, spec }) =>
+    routesOf(spec).flatMap((route): ChangeEvent | [] => {
+      const { port = route.port } =
+        routesOf(former[name]?.spec).find((one) => isSamePlace(one, route)) ?? {};
+      const details = `from port ${port} to ${route.port} of ${name}`;
+      return port === route.port
+        ? []
+        : { kind: 'progress', id: `Route ${route.host}`, status: 'done', text: 'Moved', details };
+    }),
+  );
 }
 
 async function blockedTraffic(applied: Applied): Promise<Events> {
