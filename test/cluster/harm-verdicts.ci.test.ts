@@ -110,6 +110,20 @@ test('after a restore, an unchanged deployment does not hide the restored files'
   expect(verdictOf(world.up({ ...second, ...push, ...written({ a: 1, b: 2 }) }))).toBe('refused');
 });
 
+test('after a restore, an unchanged deployment does not drop a restored mount', () => {
+  const [first, second] = [fileOf({ web: app('1', 'a') }), fileOf({ web: web('2') })];
+  const restored = { ...first, restoredFrom: 'a backup' };
+  const next = { ...second, ...push, ...written({ a: late }) };
+  const result = worldAfter(first, second, restored).up(next);
+  expect(verdictOf(result)).toBe('refused');
+  expect(result.diagnostics[0].hint).toContain('flotilla compose -p shop rollback 2');
+  expect(verdictOf(worldAfter(first, second, restored).up({ ...next, commit: undefined }))).toBe(
+    '1 warnings',
+  );
+  // Here, the mount was there before the restore, so the user has removed it.
+  expect(verdictOf(worldAfter(first, restored).up(next))).toBe('1 warnings');
+});
+
 test('a rollback removes an added service, unless it is a database or a database needs it', () => {
   const added = {
     caddy: app('2', 'a'),

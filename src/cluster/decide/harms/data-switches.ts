@@ -96,7 +96,6 @@ export function switchOf(
     spared.includes(mountPathOf(service, from.target)) &&
     history[0]?.deployment?.declinedPlaces?.includes(to?.source ?? '') === true;
   if (left === undefined && !isDeclined && !isRollbackOf(`services.${service.name}`)) return null;
-  const since = history.filter((one) => one.number > (left?.number ?? Infinity));
   const formerNumber =
     deployment.restores ?? (left ?? history.find((one) => !having(from)(one)))?.number ?? 0;
   const withData = revisionsOfProject(view, service.projectName).filter(having(from));
@@ -107,13 +106,20 @@ export function switchOf(
     isRestored: withData.some(
       (one) => one.number > (left?.number ?? 0) && one.deployment?.restoredFrom !== undefined,
     ),
-    undoesRestore:
-      since.at(-1)?.deployment?.restoredFrom !== undefined &&
-      since.every((one) => one.deployment?.run === undefined),
+    undoesRestore: left !== undefined && isLeftByRestore(change, left),
     isDeclined,
     to,
     formerNumber,
   };
+}
+
+/** Whether a restore has replaced a revision, and no code has been deployed since. */
+export function isLeftByRestore({ history }: ComparedChange, revision: RevisionObject): boolean {
+  const since = history.filter((one) => one.number > revision.number);
+  return (
+    since.at(-1)?.deployment?.restoredFrom !== undefined &&
+    since.every((one) => one.deployment?.run === undefined)
+  );
 }
 
 /** Finds the place that takes the role of `from`. For a database that was renamed, an added service has it. */

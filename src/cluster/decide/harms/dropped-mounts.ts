@@ -10,10 +10,12 @@ import {
   codePlacedMsOf,
   switchOf,
   isAbandoned,
+  isLeftByRestore,
   isWrittenIn,
   placesLeftBy,
   successorOf,
 } from './data-switches.ts';
+import { keepHint } from './hidden-data.ts';
 import { dataDirOf } from './moved-directories.ts';
 import { contentOf } from './place-content.ts';
 import { mountAt, mountPathOf, sparingMount } from './sparing.ts';
@@ -60,8 +62,10 @@ function asDropped(
 }
 
 /**
- * Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns. The mount
- * of a linked file is of no use to an image without the link, so that rollback is refused.
+ * Finds the dropped mounts that have data. A rollback gives them to the former code, and a deployment warns.
+ * Two changes are refused:
+ * - a deployment that drops what a restore has just brought back, because nobody has asked for that;
+ * - a rollback to an image without the link of a linked file, because the mount is of no use to it.
  */
 export function droppedMounts(change: ComparedChange): Harm[] {
   return droppedMountsOf(change).flatMap((dropped): Harm | [] => {
@@ -72,15 +76,28 @@ export function droppedMounts(change: ComparedChange): Harm[] {
       `without its present mount at ${from.target}, ` +
       `service ${service.name} lacks the data in ${placeText(from)}`;
     const harm = { code: 'CLUSTER_DATA_HIDDEN', path, message } as const;
-    const wayBack = `flotilla compose -p ${service.projectName} rollback ${change.history[0]?.number}`;
+    const rollback = `flotilla compose -p ${service.projectName} rollback`;
+    const warning = {
+      ...harm,
+      hint: `to use that data again: ${rollback} ${change.history[0]?.number}`,
+      isAllowed: true,
+    };
+    const content = contentOf(change, service, from);
     // A path that also has code would keep the former code from running.
     if (
-      !change.isRollbackOf(path) ||
       dropped.isReplaced ||
-      (!change.spared.includes(path) && contentOf(change, service, from) === 'disposable') ||
+      (!change.spared.includes(path) && content === 'disposable') ||
       codePlacedMsOf(change.view, service, from) !== null
     )
-      return { ...harm, hint: `to use that data again: ${wayBack}`, isAllowed: true };
+      return warning;
+    if (!change.isRollbackOf(path)) {
+      const without = change.history.find(
+        (one) => !isWrittenIn(change.view, one, { service, place: from }),
+      );
+      return without !== undefined && content !== 'cache' && isLeftByRestore(change, without)
+        ? { ...harm, hint: keepHint(from, `${rollback} ${without.number}`) }
+        : warning;
+    }
     const file = writtenPathOf(from.target);
     if (file !== from.target && !change.spared.includes(path))
       return {
@@ -88,7 +105,7 @@ export function droppedMounts(change: ComparedChange): Harm[] {
         message: `the former image of ${service.name} has its own ${file}, and can't reach the one in ${placeText(from)}`,
         hint:
           'deploy the former code again, which keeps that file; to roll back without it: ' +
-          `flotilla compose -p ${service.projectName} rollback ${change.deployment.restores}`,
+          `${rollback} ${change.deployment.restores}`,
       };
     return {
       ...harm,

@@ -73,11 +73,15 @@ function harmOf(change: ComparedChange, one: DataSwitch): Harm | null {
     if (from.isLocalPath && to?.isLocalPath === true) return null;
     return { ...harm, hint: 'that data is not deleted: mount it again to use it', isAllowed: true };
   }
-  if (change.intent === 'code rollback') return harm;
-  const hint =
-    `keep ${placeText(from)} in the compose file or the override file. ` +
-    `To go back anyway, without that data, run this before you deploy: ${anyway}`;
-  return { ...harm, hint };
+  return change.intent === 'code rollback' ? harm : { ...harm, hint: keepHint(from, anyway) };
+}
+
+/** The hint of a deployment that is refused because it hides a place. The command `anyway` gives that place up. */
+export function keepHint(place: WrittenPlace, anyway: string): string {
+  return (
+    `keep ${placeText(place)} in the compose file or the override file. ` +
+    `To go back anyway, without that data, run this before you deploy: ${anyway}`
+  );
 }
 
 /** Names a place, with its size and its last write if they are known. */
