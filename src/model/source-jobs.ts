@@ -131,8 +131,8 @@ export type UpgradeJob = {
 export type RestoredSettings = {
   /** The hosts of the present override file. */
   readonly hosts: readonly string[];
-  /** Those whose routes follow the port of their service. */
-  readonly followingHosts: readonly string[];
+  /** The addresses of its routes that follow the port of their service. */
+  readonly followingRoutes: readonly string[];
   /** By service: the sources and the targets of the mounts in that file. */
   readonly mountEnds: readonly (readonly [string, readonly string[]])[];
   /** That file, in which the added databases have the version and the volume of the backup. */

@@ -91,6 +91,20 @@ describe('a domain that a command adds', () => {
     expect(routes()).toEqual(['shop.localhost web:3000']);
   });
 
+  test('leaves the ports of the other routes of its host alone', async () => {
+    const { run, write, routes } = await shop();
+    await run('domain add app shop.localhost');
+    const at = (path, port) => ({ 'x-ingress': [{ host: 'shop.localhost', path, port }] });
+    write({
+      web: { ...web, expose: ['80'], ...at('/ws', 3001) },
+      api: { ...web, expose: ['9090'], ...at('/api', 8080) },
+    });
+    await run('compose up -d');
+    expect(routes().sort()).toEqual(
+      ['api:8080', 'web:3001', 'web:80'].map((one) => `shop.localhost ${one}`),
+    );
+  });
+
   test('is named before a new file drops it, with the way to get it back', async () => {
     const { run, set, routes } = await shop();
     const office = '{host: office.localhost, port: 3000, allow: [192.0.2.7]}';

@@ -161,7 +161,7 @@ function withPasswords(
   };
 }
 
-/** Adds the present mounts of the override file that hide no data of the backup, with their volumes and files. */
+/** Adds the override file's later mounts, with their volumes and files. It skips those that would hide saved data. */
 function withMounts(
   { deployment: saved, parts }: Manifest,
   present: Deployment,
@@ -206,7 +206,7 @@ function picked<Value>(
 function withDomains(
   saved: Deployment,
   present: Deployment,
-  { hosts, followingHosts }: RestoredSettings,
+  { hosts, followingRoutes }: RestoredSettings,
 ): Deployment {
   const known = Object.values(saved.project.services).flatMap(routesOf).flatMap(hostsOf);
   const itemsOf = (spec: Service | undefined): unknown[] => [spec?.['x-ingress'] ?? []].flat();
@@ -221,7 +221,7 @@ function withDomains(
   const { secretData, configData } = next;
   const project = withExposedPorts(
     next.project,
-    followingHosts.filter((host) => !known.includes(host)),
+    followingRoutes.filter((address) => !known.includes(address)),
   );
   const secretKeys = Object.values(project.services).flatMap(secretKeysOf);
   const configKeys = Object.values(project.services).flatMap(configKeysOf);

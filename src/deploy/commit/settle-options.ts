@@ -7,11 +7,11 @@ import { databaseOf } from '../../model/data/database-server.ts';
 import { databaseNamed } from '../../model/data/databases.ts';
 import { isLinkedFile, linkedSuffix } from '../../model/generated-keys.ts';
 import type { Route } from '../../model/ingress/ingress.ts';
-import { onlyPortOf, routesOf } from '../../model/ingress/routes.ts';
+import { addressOf, onlyPortOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Mount, Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
-import { followingHostsIn, hostsIn } from '../../spec/print/edit-routes.ts';
+import { addressesIn, followingRoutesIn, hostsIn } from '../../spec/print/edit-routes.ts';
 import { lastOf, type Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { ProjectError } from '../project-error.ts';
@@ -105,26 +105,26 @@ async function withoutKeptFiles(
 }
 
 /**
- * Finds the routes of the override file that lead to the only port which their service exposes so far, and would lead
- * elsewhere than the new code needs: to its only exposed port, or else to the present one.
+ * Finds the override file's routes that must follow their service. Such a route uses the only port of the running
+ * version, and the new code changes that port, or stops naming a single one.
  */
 async function routesToFollow(
   { name, services }: Project,
   override: string,
   client: Client<unknown>,
 ): Promise<OverrideAddition[]> {
-  const [hosts, following] = [hostsIn(override), followingHostsIn(override)];
+  const [written, following] = [addressesIn(override), followingRoutesIn(override)];
   const doubtful = Object.entries(services).flatMap(([service, spec]) => {
     const exposed = onlyPortOf(spec);
-    const isDoubtful = ({ host, port }: Route): boolean =>
-      exposed === undefined ? following.includes(host) : hosts.includes(host) && exposed !== port;
+    const isDoubtful = (route: Route): boolean =>
+      exposed !== route.port && (exposed === undefined ? following : written).includes(addressOf(route));
     return routesOf(spec).flatMap((route) => (isDoubtful(route) ? { ...route, service } : []));
   });
   const running = doubtful.length === 0 ? null : await runningProject(name, client);
-  return doubtful.flatMap(({ service, host, port: stored }) => {
+  return doubtful.flatMap(({ service, host, path, port: stored }) => {
     const port = onlyPortOf(running?.services[service]);
     if (port === undefined) return [];
-    const isNeeded = following.includes(host) ? stored !== port : stored === port;
+    const isNeeded = following.includes(addressOf({ host, path })) ? stored !== port : stored === port;
     return isNeeded ? { kind: 'following', host, port } : [];
   });
 }

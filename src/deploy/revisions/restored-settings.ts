@@ -2,7 +2,7 @@ import { nullIfRefused } from '../../base/app-error.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { RestoredSettings, RestoreJob } from '../../model/source-jobs.ts';
 import { mountEndsIn, withDatabasesOf, withRemovedDatabases } from '../../spec/print/edit-databases.ts';
-import { followingHostsIn, hostsIn } from '../../spec/print/edit-routes.ts';
+import { followingRoutesIn, hostsIn } from '../../spec/print/edit-routes.ts';
 import { lastOf } from '../events.ts';
 import { fromRevision, overrideIn } from './from-revision.ts';
 import { loadGenerating } from './generated-variables.ts';
@@ -18,7 +18,7 @@ export async function restoredSettings({
   const savedOverride = (saved.loadedFrom && overrideIn(saved.loadedFrom)) ?? '';
   return {
     hosts: hostsIn(override),
-    followingHosts: followingHostsIn(override),
+    followingRoutes: followingRoutesIn(override),
     mountEnds: Object.keys(saved.project.services).map((name) => [name, mountEndsIn(override, name)]),
     // An application without an override file gets the whole file of the backup.
     override: override && withDatabasesOf(withRemovedDatabases(override, savedOverride), savedOverride),

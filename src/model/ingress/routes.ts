@@ -64,13 +64,18 @@ export function onlyPortOf(spec: Partial<Service> = {}): number | undefined {
     : undefined;
 }
 
-/** Gives the routes of these hosts the only port that their service exposes, so that it can change with the code. */
-export function withExposedPorts(project: Project, hosts: readonly string[]): Project {
+/** Joins the host and the path of a route, as in `shop.example.com/api`. No two routes have the same address. */
+export function addressOf({ host, path }: { readonly host?: unknown; readonly path?: unknown }): string {
+  return `${String(host).toLowerCase()}${typeof path === 'string' ? path.replace(/\/$/, '') : ''}`;
+}
+
+/** Gives the routes at these addresses the only port that their service exposes, so it can change with the code. */
+export function withExposedPorts(project: Project, addresses: readonly string[]): Project {
   const services = Object.entries(project.services).map(([name, spec]): [string, Service] => {
     const [given, port] = [spec['x-ingress'], onlyPortOf(spec)];
     if (!Array.isArray(given) || port === undefined) return [name, spec];
     const routes = given.map((one) =>
-      isRecord(one) && hosts.includes(String(one['host'])) ? { ...one, port } : one,
+      isRecord(one) && addresses.includes(addressOf(one)) ? { ...one, port } : one,
     );
     return [name, { ...spec, 'x-ingress': routes }];
   });

@@ -1,5 +1,6 @@
 import { type Document, isMap, isSeq, type YAMLMap } from 'yaml';
 import type { JsonRecord } from '../../base/record.ts';
+import { addressOf } from '../../model/ingress/routes.ts';
 import { editableDocument } from './editable-document.ts';
 
 /** `isFollowing`: the port is a guess, and gives way to the one that the service exposes. */
@@ -75,10 +76,15 @@ export function withFollowingRoute(text: string, { host, port }: Pick<Route, 'ho
   return printed(document);
 }
 
-/** The hosts whose routes follow the port that their service exposes. */
-export function followingHostsIn(text: string): string[] {
+/** The addresses of the routes in the text of a compose file. */
+export function addressesIn(text: string): string[] {
+  return routesIn(editableDocument(text)).filter(isMap).map(addressIn);
+}
+
+/** The addresses of the routes that follow the port which their service exposes. */
+export function followingRoutesIn(text: string): string[] {
   return routesIn(editableDocument(text)).flatMap((one) =>
-    isMap(one) && one.comment === followingNote ? String(one.get('host')) : [],
+    isMap(one) && one.comment === followingNote ? addressIn(one) : [],
   );
 }
 
@@ -118,6 +124,10 @@ function routesIn(document: Document): unknown[] {
     const routes = isMap(value) ? value.get(routesKey) : null;
     return isSeq(routes) ? routes.items : [];
   });
+}
+
+function addressIn(route: YAMLMap): string {
+  return addressOf({ host: route.get('host'), path: route.get('path') });
 }
 
 function isOfHost(route: unknown, host: string): boolean {
