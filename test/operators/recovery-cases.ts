@@ -172,6 +172,23 @@ export const recoveryCases = wikiCases({
       await run('backup recover -y');
     });
   },
+  'a recovery does not bring back a variable of previews that was removed after the backup': async ({
+    operator,
+    up,
+    run,
+    schedule,
+  }) => {
+    await up({ db });
+    await run('env set wiki --for previews LEAKED=1');
+    await schedule();
+    await run('backup run n');
+    await run('env rm wiki --for previews LEAKED');
+    await backUp(operator);
+    await restore(operator, undefined, async () => {
+      await run('backup recover -y');
+      assert.doesNotMatch(await run('env ls wiki --for previews'), /LEAKED/);
+    });
+  },
   'a lost path with a backup is awaited until it is given up': async ({
     operator,
     world,

@@ -27,17 +27,15 @@ type Chosen = { readonly project: string; readonly saved: Manifest; readonly sav
 export async function storeNewerSettings(command: Command, chosen: Chosen): Promise<Manifest> {
   const { queries, records } = command.context;
   const { project, saved, savedMs } = chosen;
-  const isOlder = (of: Collection<unknown>, key: string): boolean =>
-    (queries.record(of, key)?.updatedMs ?? 0) < savedMs;
   const production = await records.edit((table) => {
     const replace = <Value>(of: Collection<Value>, value: Value | undefined): void => {
-      if (!isOlder(of, project)) return;
+      if ((queries.record(of, project)?.updatedMs ?? 0) >= savedMs) return;
       if (value === undefined) table.remove(of, project);
       else table.put(of, project, value);
     };
     replace(overrideRecords, saved.override === undefined ? undefined : { text: saved.override });
     replace(appOptionRecords, saved.options);
-    const older = variableSets.filter((set) => isOlder(variableRecords, `${project}/${set}`));
+    const older = variableSets.filter((set) => changedMsOf(command, project, set) < savedMs);
     const sets = {
       ...Object.fromEntries(older.map((set) => [set, saved.variables[set] ?? {}])),
       production: newerVariables(command, chosen),
@@ -62,13 +60,10 @@ export async function storeNewerSettings(command: Command, chosen: Chosen): Prom
 }
 
 /** Chooses the newer variables of production. Those that were set or removed since `store restore` stay as they are. */
-function newerVariables(
-  { context: { queries } }: Command,
-  { project, saved, savedMs }: Chosen,
-): Variables {
+function newerVariables(command: Command, { project, saved, savedMs }: Chosen): Variables {
+  const { queries } = command.context;
   const [present, ofBackup] = [variablesOf(queries, { project }), saved.variables['production'] ?? {}];
-  // The removal of the last variable leaves no record.
-  const changedMs = queries.record(variableRecords, `${project}/production`)?.updatedMs ?? Infinity;
+  const changedMs = changedMsOf(command, project, 'production');
   if (changedMs < savedMs) return ofBackup;
   const restoredMs = queries.all('cluster')[0]?.restore?.timeMs ?? 0;
   const last = revisionsOfProject(queries.view(), project).find((one) => one.createdMs < restoredMs);
@@ -78,6 +73,11 @@ function newerVariables(
   const isChanged = ([name]: [string, unknown]): boolean => present[name]?.value !== former.get(name);
   const unchanged = Object.entries(ofBackup).filter((one) => !isChanged(one));
   return Object.fromEntries([...unchanged, ...Object.entries(present).filter(isChanged)]);
+}
+
+/** When a set of variables was last changed. Removing its last variable leaves no record, so that counts as new. */
+function changedMsOf({ context: { queries } }: Command, project: string, set: string): number {
+  return queries.record(variableRecords, `${project}/${set}`)?.updatedMs ?? Infinity;
 }
 
 /** Names the applications that have backups in the repositories of these schedules, but no schedule in the store. */
