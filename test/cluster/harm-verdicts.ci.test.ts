@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { changedAccountsOf } from '../../src/cluster/decide/harms/former-logins.ts';
 import { rollbackTarget } from '../../src/cluster/decide/revisions/code-rollback.ts';
 import { servicesOfProject } from '../../src/cluster/state/view.ts';
 import { databaseOf } from '../../src/model/data/database-server.ts';
@@ -203,6 +204,15 @@ test.for([
   const world = worldAfter(file('old'));
   const { isRefused, diagnostics } = world.up({ ...file('new'), ...push, ...written({}, ['db/app/0']) });
   expect(verdictOf({ isRefused, diagnostics })).toBe(expected);
+});
+
+test('a changed value only counts as a former password for a caller that tries it', () => {
+  const file = (LOG_LEVEL) =>
+    fileOf({ db: on('a'), web: service({ environment: { SMTP_USER: 'mail', LOG_LEVEL } }) });
+  const { view } = worldAfter(file('info'), file('debug'));
+  const db = servicesOfProject(view, 'shop').find((one) => one.name === 'db');
+  expect(changedAccountsOf(view, db)).toEqual([]);
+  expect(changedAccountsOf(view, db, { withGuesses: true })).toHaveLength(1);
 });
 
 const [dir, below] = ['/var/lib/postgresql/data', '/var/lib/postgresql/data/below'];

@@ -27,7 +27,7 @@ export async function checkLogins(command: Asking, tasks: readonly TaskObject[])
   for (const service of queries
     .all('service')
     .filter(({ id }) => tasks.some((one) => one.serviceId === id)))
-    for (const account of changedAccountsOf(queries.view(), service))
+    for (const account of changedAccountsOf(queries.view(), service, { withGuesses: true }))
       await checkAccount(command, service, { ...account, untilMs });
 }
 

@@ -14,9 +14,9 @@ export function databaseFix(view: View, service: ServiceObject): string | undefi
   const [former] = changedAccountsOf(view, service).flatMap((one) => one.former);
   const fix =
     former === undefined
-      ? passwordGuide
-      : `if its files have that of revision ${former.revisionNumber}, ${formerPasswordFix(service, former)}`;
-  return `the database rejects its password; ${fix}`;
+      ? `if its password has changed, ${passwordGuide}`
+      : `if its files have the password of revision ${former.revisionNumber}, ${formerPasswordFix(service, former)}`;
+  return `the database rejects its login; ${fix}`;
 }
 
 /** Whether a container is an added database whose health check says that it rejects the login. */

@@ -63,7 +63,7 @@ test('a promotion and `status` name a password that only the lost files have', a
   expect(output).toContain('now rejects the password of app');
   expect(output.match(/does not answer/g)).toHaveLength(1);
   const status = async () => (await run('status shop')).stdout;
-  await expect.poll(status, { ...patiently, timeout: 30_000 }).toContain('rejects its password');
+  await expect.poll(status, { ...patiently, timeout: 30_000 }).toContain('rejects its login');
   const lines = Array.from(
     (await status()).matchAll(/flotilla (env (?:set|apply) [\w -]*\w)/g),
     (one) => one[1],

@@ -87,7 +87,7 @@ test('status names a rejected password, and its fix helps', slow, async () => {
   await ok('app stop');
   await ok('volume restore shop_db-data');
   await server.run(['app', 'start', '-p', 'shop'], { timeoutMs: 10_000 }).catch(() => null);
-  await expect.poll(status, { timeout: 90_000, interval: 2_000 }).toContain('rejects its password');
+  await expect.poll(status, { timeout: 90_000, interval: 2_000 }).toContain('rejects its login');
   for (const [, line] of (await status()).matchAll(/flotilla (env [\w -]*\w)/g)) await ok(line);
   expect(await sql('table orders')).toBe('7');
 });

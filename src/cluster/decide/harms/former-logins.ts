@@ -34,9 +34,14 @@ export function formerPasswordFix(
 
 /**
  * Lists the accounts of a database server whose passwords differ between the present versions and the kept revisions:
- * first those of its own variables, and then those of its clients.
+ * first those of its own variables, and then those of its clients. `withGuesses` adds each changed value that may be a
+ * password, so it is only for a caller that tries the logins.
  */
-export function changedAccountsOf(view: View, service: ServiceObject): ChangedAccount[] {
+export function changedAccountsOf(
+  view: View,
+  service: ServiceObject,
+  { withGuesses = false }: { readonly withGuesses?: boolean } = {},
+): ChangedAccount[] {
   const database = databaseOf(factsOf(view, service));
   if (database?.login === undefined || !database.isServer) return [];
   const { accounts } = database.login;
@@ -52,7 +57,7 @@ export function changedAccountsOf(view: View, service: ServiceObject): ChangedAc
       const logins =
         one === service
           ? accounts.map((account) => ({ before: loginOf(now, account), after: loginOf(then, account) }))
-          : differingLogins(now, then, service.name);
+          : differingLogins(now, then, { host: service.name, withGuesses });
       return logins.map(({ before, after }) => ({
         present: { ...before, database: '' },
         password: after.password,

@@ -155,9 +155,13 @@ function byServerVariables(
   });
 }
 
-/** Lists the logins to a server that may differ between two versions of a client. */
-export function differingLogins(present: Settings, other: Settings, host: string): NewLogin[] {
-  return newLoginsOf(clientOf('', present, other), [host]);
+/** Lists the logins to a server that differ between two versions of a client. `withGuesses` adds those that may. */
+export function differingLogins(
+  present: Settings,
+  other: Settings,
+  { host, withGuesses }: { readonly host: string; readonly withGuesses: boolean },
+): NewLogin[] {
+  return (withGuesses ? newLoginsOf : byUrls)(clientOf('', present, other), [host]);
 }
 
 function newLoginsOf(client: Client, hosts: readonly string[]): NewLogin[] {
