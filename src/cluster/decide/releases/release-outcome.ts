@@ -90,7 +90,12 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
 
 /** Offers a new volume to an added database that has never been healthy; undefined for any other service. */
 export function resetAdvice(view: View, { id, projectName }: ServiceObject): string | undefined {
-  if (!tasksOfService(view, id).some((one) => one.status.isFirstStartOpen === true)) return undefined;
+  // New files don't help against a lack of memory.
+  const isHalfMade = tasksOfService(view, id).some(
+    ({ status, lastFailure }) =>
+      status.isFirstStartOpen === true && !status.oomKilled && lastFailure?.oomKilled !== true,
+  );
+  if (!isHalfMade) return undefined;
   return (
     'this new database has never been healthy, so its first start may have been cut short; ' +
     `to set its files aside and begin again: flotilla database reset -p ${projectName}`
