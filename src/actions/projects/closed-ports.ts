@@ -52,7 +52,7 @@ export function unreachedServices(
       const instead = [...open, ...local.map((one) => `localhost:${one}`)].join(' and ');
       return instead === '' || open.some((one) => targets.includes(one))
         ? []
-        : `the published port of ${serviceName} leads to port ${targets[0]}, but it only listens on ${instead} so far`;
+        : `${serviceName} publishes its port ${targets[0]}, but so far it only listens on ${instead}`;
     });
   return Array.from(new Set(texts), (message) => ({
     kind: 'warning',

@@ -109,7 +109,7 @@ async function chosen(
     `snapshot ${snapshot.id.slice(0, 8)} has ${content}`,
     application === undefined || command !== undefined
       ? `to choose another one with --snapshot: ${list}`
-      : 'restore the application instead; unlike --load, that keeps a copy of the present data: ' +
+      : '--load would overwrite the present data. To keep a copy of it, restore the application: ' +
           `flotilla backup restore -p ${application}`,
   );
 }

@@ -23,7 +23,7 @@ async function runPromote({ args: [given = ''], options }: Parsed, context: CliC
   const daemon = await context.daemon();
   const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
   await context.err.write(forShell(context, `${consequences(standby, nowMs, warning).join('\n')}\n`));
-  // The promotion sends this warning again.
+  // Mark the warning as printed, because the promotion sends it again.
   if (warning !== undefined) isNewWarning(context, warning);
   if (options['yes'] !== true) {
     if (!context.stdin.isTTY)

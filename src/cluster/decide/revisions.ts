@@ -16,6 +16,7 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import {
   definitionsOfProject,
+  deployedServices,
   get,
   revisionsOfProject,
   servicesOfProject,
@@ -362,9 +363,7 @@ export function forgetRevisions(view: View, projectName: string): Change[] {
 
 /** The revision that is deployed now; null if none matches, for example after a partial deployment. */
 export function presentRevision(view: View, projectName: string): RevisionObject | null {
-  const services = servicesOfProject(view, projectName).filter(
-    (one) => one.run === undefined && one.desired !== 'removed',
-  );
+  const services = deployedServices(view, projectName);
   const hashes = services.map((one) => keyOf(one.name, one.specHash)).sort();
   const isPresent = (revision: RevisionObject): boolean =>
     stableText(

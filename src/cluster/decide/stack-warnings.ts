@@ -6,10 +6,9 @@ import type { Mount } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
-import { get, revisionsOfProject, tasksOfService, type View } from '../state/view.ts';
+import { deployedServices, get, revisionsOfProject, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
 import { hasAnonymousVolumes, isOverlapping } from './locations/mounts.ts';
-import { deployedServices } from './releases/begin-release.ts';
 import { problem } from './stack-objects.ts';
 
 /** A container that starts beside the one it replaces can't take over its anonymous volumes. */

@@ -16,7 +16,7 @@ import { refuse } from '../lower/refuse.ts';
 import { abandonedSchedules, emptySuccessors } from '../schedules/backup-warnings.ts';
 import { checkTriggers } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
-import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { deployedServices, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
 import { isAtRest, isCurrent } from './facts.ts';
 import { checkDataSize, checkSize } from './stacks/application-size.ts';
@@ -57,7 +57,6 @@ import {
   type StackContext,
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
-import { deployedServices } from './releases/begin-release.ts';
 import {
   adoptionWarnings,
   freshVolumeWarnings,

@@ -192,6 +192,13 @@ export function servicesOfProject(view: View, projectName: string): ObjectOfKind
   return lookUp(view, 'service', view.indexes.servicesByProject.get(projectName));
 }
 
+/** The services of a project without those of `compose run`, and without those that are being removed. */
+export function deployedServices(view: View, projectName: string): ObjectOfKind<'service'>[] {
+  return servicesOfProject(view, projectName).filter(
+    (one) => one.run === undefined && one.desired !== 'removed',
+  );
+}
+
 export function guestsOfProject(view: View, projectName: string): ObjectOfKind<'service'>[] {
   return lookUp(view, 'service', view.indexes.guestsByProject.get(projectName));
 }

@@ -1,8 +1,8 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { isErrorCode } from '../../base/error-codes.ts';
 import { limits } from '../../base/limits.ts';
 import { type JsonRecord, textIn } from '../../base/record.ts';
 import { errorName } from '../../os/libc.ts';
+import { reportedError } from '../../base/reported-error.ts';
 
 /** An error of a worker process as a message to the daemon. */
 export function workerFailure(error: unknown): object {
@@ -21,10 +21,6 @@ export function workerFailure(error: unknown): object {
 
 /** The error in such a message. */
 export function failureOf(message: JsonRecord): AppError {
-  const code = textIn(message, 'code');
-  return new AppError({
-    code: isErrorCode(code) ? code : 'BASE_INTERNAL',
-    message: textIn(message, 'message'),
-    hint: textIn(message, 'hint') || undefined,
-  });
+  const [code, hint] = [textIn(message, 'code'), textIn(message, 'hint')];
+  return reportedError({ code, message: textIn(message, 'message'), hint }, 'BASE_INTERNAL');
 }

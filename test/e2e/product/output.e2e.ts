@@ -188,7 +188,7 @@ test('a run says that a service listens elsewhere than on its published port', a
       }),
     );
   expect(await deployWith('127.0.0.1:80')).toContain(
-    'leads to port 80, but it only listens on localhost:80',
+    'publishes its port 80, but so far it only listens on localhost:80',
   );
   expect(await deployWith('80')).not.toContain('warning');
 }, 120_000);

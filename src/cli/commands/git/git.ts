@@ -215,7 +215,10 @@ async function sync({ args: [project = ''], options }: Parsed, context: CliConte
 async function pause({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   const { continuing } = await (await context.daemon()).call(pauseGitSource, { project });
   await context.out.write(
-    forShell(context, `Pushes to ${project} are paused. To end that: flotilla git resume ${project}\n`),
+    forShell(
+      context,
+      `Pushes to ${project} are paused. To deploy them again: flotilla git resume ${project}\n`,
+    ),
   );
   for (const run of continuing)
     await context.err.write(

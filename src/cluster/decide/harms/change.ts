@@ -3,7 +3,7 @@ import { type DataUse, type HarmFacts, noFacts } from '../../../model/data/harm-
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import type { Project, Service } from '../../../model/project.ts';
-import { revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import { deployedServices, revisionsOfProject, type View } from '../../state/view.ts';
 import { placesWritten, placesWrittenInFile } from '../locations/written-places.ts';
 import { hasFailed } from '../revisions.ts';
 import { type Intent, intentOf } from './intent.ts';
@@ -64,9 +64,7 @@ export function changeOf(view: View, deployment: PreparedDeployment): ComparedCh
   const { project, options, harmFacts = noFacts.harmFacts } = deployment;
   const intent = intentOf(deployment);
   if (intent === 'run' || intent === 'restore' || intent === 'return' || options.noRecreate) return null;
-  const present = servicesOfProject(view, project.name).filter(
-    (one) => one.run === undefined && one.desired !== 'removed',
-  );
+  const present = deployedServices(view, project.name);
   if (present.length === 0) return null;
   const selected = new Set(
     select(project, { services: options.services, withDependencies: !options.noDeps }).all,

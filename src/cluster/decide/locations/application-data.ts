@@ -18,9 +18,9 @@ import { hasTriggers } from '../../../model/services/service-kinds.ts';
 import { isTemplate } from '../../lower/templates.ts';
 import {
   allOf,
+  deployedServices,
   get,
   revisionsOfProject,
-  servicesOfProject,
   type View,
   volumesOfProject,
 } from '../../state/view.ts';
@@ -67,9 +67,7 @@ export type ApplicationData = SavedApplication & {
 
 /** What a backup of an application has to save. Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_BACKUP_REFUSED. */
 export function applicationData(view: View, projectName: string): ApplicationData {
-  const services = servicesOfProject(view, projectName).filter(
-    (one) => one.run === undefined && one.desired !== 'removed',
-  );
+  const services = deployedServices(view, projectName);
   const stored = storedRevision(view, projectName, null);
   const revision = revisionsOfProject(view, projectName).find((one) => one.number === stored?.number);
   if (stored === null || revision === undefined || services.length === 0)

@@ -10,7 +10,7 @@ import {
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
 import { isTemplate } from '../../lower/templates.ts';
-import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { allOf, deployedServices, get, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
 import type { Tie } from '../schedule/types.ts';
 import { nodesToRecover, recoveryAdvice } from './rescue.ts';
@@ -33,9 +33,7 @@ const kindsWithFiles: readonly MountKind[] = [
 
 /** Each path once for each node, without those in a path that a service writes to. */
 export function readOnlyPathsOf(view: View, projectName: string): ReadOnlyPath[] {
-  const services = servicesOfProject(view, projectName).filter(
-    (one) => one.run === undefined && one.desired !== 'removed',
-  );
+  const services = deployedServices(view, projectName);
   const mounts = readMounts(
     { services: Object.fromEntries(services.map((one) => [one.name, one.spec])) },
     projectDirsOf(get(view, 'project', projectName) ?? { workingDir: '' }),

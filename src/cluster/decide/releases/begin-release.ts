@@ -3,9 +3,9 @@ import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import { awaitsSettings, type Release } from '../../../model/revisions/release.ts';
 import type { Change } from '../../../model/transaction.ts';
 import {
+  deployedServices,
   get,
   revisionsOfProject,
-  servicesOfProject,
   tasksOfService,
   type View,
 } from '../../state/view.ts';
@@ -155,10 +155,4 @@ function continuedTrial(view: View, projectName: string): Pick<Release, 'trial' 
 export function scaleByHand(view: View, projectName: string): Record<string, number> {
   const scaled = deployedServices(view, projectName).filter((one) => one.isScaledByHand === true);
   return Object.fromEntries(scaled.map((one) => [one.name, one.replicas]));
-}
-
-export function deployedServices(view: View, projectName: string): ServiceObject[] {
-  return servicesOfProject(view, projectName).filter(
-    (one) => one.run === undefined && one.desired !== 'removed',
-  );
 }

@@ -82,7 +82,7 @@ function notUndone(revisions: readonly RevisionObject[]): RevisionObject[] {
     const undoing = later.filter(
       ({ restores = Infinity, savedMs = Infinity }) => restores < number || savedMs < createdMs,
     );
-    // An undone restore undoes nothing, and neither does a rollback that a restore has undone.
+    // A restore stops counting once it is undone. A rollback stops counting once a restore has undone it.
     const isVoid = undoing.some((one) => (one.savedMs ?? record?.savedMs) !== undefined);
     if (record !== undefined && !hasFailed(revision) && !isVoid) later.push(record);
     return undoing.length === 0;

@@ -26,7 +26,7 @@ export function checkCanaries(chosen: readonly (readonly [string, Service])[]): 
         'x-canary needs a route, because the proxy divides and counts the requests',
         'add x-ingress, or remove x-canary',
       );
-    // A database that stops first all the same is updated without a canary.
+    // Accept an explicit start-first. A database still stops first, and then gets no canary.
     if (spec.deploy?.update_config?.order === 'start-first') return [];
     const { order, reason } = updateOrderOf(
       { services: new Map() },
