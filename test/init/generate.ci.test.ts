@@ -264,7 +264,7 @@ describe('a commit without a compose file at its top', () => {
     [['a/compose.yaml', 'b/compose.yaml'], null, 'but it has a/compose.yaml, b/compose.yaml'],
     [['compose.dev.yaml'], null, 'but it has compose.dev.yaml'],
     [['monitoring/compose.yaml'], 'compose.yaml', 'but it has monitoring/compose.yaml'],
-    [[], 'compose.yaml', 'would replace the services'],
+    [[], 'compose.yaml', 'but shop runs from compose.yaml'],
   ] as const)('with %j, after %s, is refused', ([paths, running, text]) => {
     expect(() => choose(paths, running)).toThrow(text);
   });

@@ -86,11 +86,11 @@ jobs:
     [job('triggers: {schedule: "* * * * *"}'), /^4:26 .*must be a list/],
     [job('triggers: {}'), /^4:5 .*needs `manual` or `schedule`/],
     [job('triggers: {manual: true, schedule: ["* * * * *"]}'), /^4:16 .*without a schedule/],
-    [job('init: true'), /jobs.j must have the key `triggers`/],
+    [job('init: true'), /job j must have the key `triggers`/],
     [job('triggers: {manual: true}\nrestart: always'), /^5:5 .*can't have `restart`/],
     [
       job('triggers: {manual: true}\ncomand: x'),
-      /^5:5 `comand` is not a known key in jobs.j .*`command`/,
+      /^5:5 `comand` is not a known key in job j .*`command`/,
     ],
     [
       job('triggers: {manual: true}\nnetworks: [back]'),

@@ -29,7 +29,7 @@ import { fetchEntry } from '../data-steps/restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { reviewLosses } from '../data-steps/loss-warning.ts';
-import { checkLogins } from '../volume-data/check-logins.ts';
+import { checkLogins } from '../data-steps/check-logins.ts';
 import { claimedFor } from './targets.ts';
 import { loadContents } from './file-contents.ts';
 import { applicationScheduleOf } from '../../cluster/decide/locations/rescue.ts';

@@ -25,7 +25,7 @@ import {
   stopFor,
 } from '../data-steps/command.ts';
 import { takeStep as takeVolumeStep } from '../data-steps/steps.ts';
-import { checkLogins } from '../volume-data/check-logins.ts';
+import { checkLogins } from '../data-steps/check-logins.ts';
 import { warnOfOtherVersion } from '../volume-data/check-version.ts';
 import { takeStep } from './copy.ts';
 import { Owners } from '../access/owners.ts';

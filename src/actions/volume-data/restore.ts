@@ -15,7 +15,7 @@ import { checkInput } from '../data-steps/repository.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
 import { checkVolume, groupOf } from './backup.ts';
-import { checkLogins } from './check-logins.ts';
+import { checkLogins } from '../data-steps/check-logins.ts';
 import { checkVersion } from './check-version.ts';
 import {
   type Command,

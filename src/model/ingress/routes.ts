@@ -242,7 +242,7 @@ function readPort(value: unknown, refuse: Refuse): number {
     ['port'],
     value,
     'a number from 1 to 65535',
-    'name only the port that the container listens on',
+    `${value === undefined ? 'add `port:` with' : 'name only'} the port that the container listens on`,
   );
   return 0;
 }

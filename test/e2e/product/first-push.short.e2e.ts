@@ -59,5 +59,8 @@ test('the compose file of a subdirectory is found, and the application and its t
   await git('mv', 'deploy/docker-compose.yml', 'index.html');
   await git('commit', '-qm', 'Lose the compose file');
   const { code, stdout } = await world.run(['git', 'sync', 'shop']);
-  expect([code, stdout]).toEqual([1, expect.stringContaining('would replace the services')]);
+  expect([code, stdout]).toEqual([
+    1,
+    expect.stringContaining('but shop runs from deploy/docker-compose.yml'),
+  ]);
 }, 120_000);

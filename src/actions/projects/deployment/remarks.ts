@@ -189,7 +189,7 @@ function partlyDeployed({ context, deployment, response, before }: Applied): Eve
 /** A step may have set a new password in a database before the services returned to the former one. */
 async function changedLogins({ context, caller: { signal }, deployment }: Applied): Promise<Events> {
   if (deployment.harmFacts.rejectedLogins.length === 0 || signal.aborted) return [];
-  const { checkLogins } = await import('../../volume-data/check-logins.ts');
+  const { checkLogins } = await import('../../data-steps/check-logins.ts');
   const events: ChangeEvent[] = [];
   const report = (event: ChangeEvent): void => void events.push(event);
   await checkLogins({ context, signal, report }, context.queries.tasks(deployment.project.name));

@@ -8,7 +8,7 @@ import type { Login } from '../../cluster/decide/harms/logins.ts';
 import { tasksOfService } from '../../cluster/state/view.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import type { Command } from '../data-steps/command.ts';
+import type { Command } from './command.ts';
 import { tryLogin } from '../projects/harm-facts.ts';
 
 /** How long a database server may take to start on its restored files. */
