@@ -3,6 +3,9 @@
 # the first test, because some tests use this machine's /usr and /var as a layer.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# Some tests run the cached programs and images as other users. Flotilla makes this directory for root alone, if it
+# comes first; its own subdirectories stay private.
+[ "$(id -u)" != 0 ] || install -d -m 755 /var/cache/flotilla
 # The compiler and the static C library build the probes that try to escape from a container.
 scripts/need.sh apt-get=apt docker-registry=docker-registry ssh-agent=openssh-client cc=gcc \
   /usr/include/stdio.h=libc6-dev pgrep=procps iptables-legacy=iptables wireguard-go=wireguard-go ping=iputils-ping \

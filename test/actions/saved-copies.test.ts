@@ -6,15 +6,11 @@ import { ownDataLabels, savedCopiesMax } from '../../src/model/data/own-data.ts'
 function deploy({ count = savedCopiesMax, path = '/up', ownerName = 'shop', hasKey = true, ...more }) {
   const labels = { [copyLabels.of]: 'shop_web-up', [ownDataLabels.path]: path };
   const all = () => Array.from({ length: count }, () => ({ ownerName, desired: 'present', labels }));
-  const project = {
-    name: 'shop',
-    configFiles: [],
-    services: { web: hasKey ? { 'x-keep-data': true } : {} },
-  };
+  const project = { name: 'shop', services: { web: hasKey ? { 'x-keep-data': true } : {} } };
   refuseMoreCopies(
     {
       context: { queries: { all, record: () => null } },
-      deployment: { project, commit: 'c', ...more },
+      deployment: { project, configFiles: [], commit: 'c', ...more },
     } as never,
     { path: '/up', form: 'directory', projectName: 'shop', serviceName: 'web' } as never,
     [],
