@@ -38,6 +38,10 @@ test('start needs neither a job that was removed, nor what `up --no-deps` has le
   expect(start(deployed(services, { options: { services: ['web'], noDeps: true } }))).not.toThrow();
 });
 
+test('start does not need a dependency that the file no longer has', () => {
+  expect(start(deployed(services), { fileServices: ['web'] })).not.toThrow();
+});
+
 test('start fails if it has no container to start', () => {
   expect(start(without())).toThrow(/service "\w+" has no container to start/);
   expect(start(without('web'), { services: ['web'], fileServices: ['web'] })).toThrow(

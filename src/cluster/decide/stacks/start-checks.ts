@@ -28,8 +28,10 @@ export function checkStart(view: View, chosen: readonly ServiceObject[], start: 
       hint: `flotilla compose up -d ${missing.join(' ')}`,
     });
   if (start.isAlone === true) return;
-  // A dependency that `up --no-deps` has left out is not missed, nor is a job that was removed after its end.
-  const lost = new Set(deployed.filter((name) => !present.has(name)));
+  // A dependency is not missed if `up --no-deps` has left it out, or if the file doesn't have it any more.
+  // Nor is a job that was removed after its end.
+  const isInFile = (name: string): boolean => start.fileServices?.includes(name) !== false;
+  const lost = new Set(deployed.filter((name) => !present.has(name) && isInFile(name)));
   for (const { name, spec } of chosen.filter((one) => present.has(one.name)))
     for (const [dependency, { condition, required }] of Object.entries(spec.depends_on ?? {}))
       if (required && condition === 'service_healthy' && lost.has(dependency))
