@@ -21,6 +21,20 @@ test('a service names the migration that it waits for', () => {
   expect(waitsOf(world.view, 'shop')).toEqual(['shop-web-1 waits for shop-migrate-1 to complete']);
 });
 
+test('the reason why a container has waited is no failure of its removal', () => {
+  const world = new World();
+  const web = service({ depends_on: dependsOn({ migrate: 'service_completed_successfully' }) });
+  world.behaviours['migrate'] = { exits: 3 };
+  world.up(deployment({ migrate: service(), web }));
+  world.settle();
+  const { id, nodeId, status } = world.task('shop-web-1');
+  expect(status.error.code).toBe('CLUSTER_DEPENDENCY_FAILED');
+  const tasks = [{ taskId: id, status: { ...status, desired: 'removed' as const, error: null } }];
+  expect(decideReport(world.view, { nodeId, tasks, removedVolumes: [] })).toMatchObject([
+    { object: { status: { error: null } } },
+  ]);
+});
+
 test('a removal that keeps failing is named, and is a problem if a successor waits for it', () => {
   const world = new World();
   world.up(deployment({ web: service() }));

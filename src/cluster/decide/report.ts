@@ -118,7 +118,8 @@ function nextNodeWith(
 /** The manager's reason why a task is waiting takes precedence over the agent's status during preparation. */
 function waitingError(task: TaskObject, status: TaskStatus): ObjectError | null {
   const { error } = task.status;
-  return error?.code.startsWith('CLUSTER_') === true && status.desired !== 'running' ? error : null;
+  const isWaiting = status.desired !== 'running' && status.desired !== 'removed';
+  return isWaiting && error?.code.startsWith('CLUSTER_') === true ? error : null;
 }
 
 /**
