@@ -41,6 +41,16 @@ function hasLostSyncedFiles(turn: Turn, service: string): boolean {
   return isSynced && isUntouched(turn.ours, service) && !isUntouched(turn.docker, service);
 }
 
+/** Whether Docker's `start` has waited for a failed job, although no service that needs it has a container. */
+function hasWaitedForNobody(turn: Turn): boolean {
+  const [, job] = /service "(\S+)" didn't complete successfully/.exec(turn.docker.stderr) ?? [];
+  return (
+    verbOf(turn.step) === 'compose start' &&
+    job !== undefined &&
+    servicesIn(turn.docker.before).every((one) => !needsOf(definitionOf(turn, one)).includes(job))
+  );
+}
+
 function withoutSecrets(files: string): string {
   return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
 }
@@ -317,8 +327,13 @@ export const intended: readonly Intended[] = [
       ) ||
         (/^compose (?:start|stop|restart|kill|rm|(?:un)?pause)$/.test(verbOf(step)) &&
           docker.stderr.includes('no such service')) ||
+        (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: ({ aspect }, turn) => aspect === 'exit' && hasWaitedForNobody(turn),
   },
   {
     quote: 'A change of `placement` replaces the containers',
