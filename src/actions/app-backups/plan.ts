@@ -1,4 +1,5 @@
 import { isRecord } from '../../base/record.ts';
+import { deployedServices } from '../../cluster/state/view.ts';
 import { humanSize } from '../../base/units.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
 import { givenLoadCommand } from '../../model/backups/recipes/recipes.ts';
@@ -114,9 +115,7 @@ export function reportPlan(
     );
     if (names.length > 0) say(`Variables for ${set}`, `are added: ${names.join(', ')}`);
   }
-  const present = queries
-    .services(project.name)
-    .filter((one) => one.run === undefined && one.desired !== 'removed');
+  const present = deployedServices(queries.view(), project.name);
   for (const name of new Set([...present.map((one) => one.name), ...Object.keys(project.services)])) {
     const [before, after, image] = [
       present.find((one) => one.name === name),

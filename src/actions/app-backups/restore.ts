@@ -42,6 +42,7 @@ import { absentVolumes } from '../data-steps/cluster-volumes.ts';
 import { noteRestore } from '../revisions/data-restores.ts';
 import { awaitsLostData } from '../../cluster/decide/locations/lost-data.ts';
 import { dataOf } from '../../cluster/decide/data.ts';
+import { deployedServices } from '../../cluster/state/view.ts';
 
 /** Where an application and its data come from. */
 export type RestoreSource = {
@@ -174,9 +175,7 @@ async function replace(restoring: Restoring): Promise<void> {
     importId: restoring.importId,
   });
   requireUndoable(restoring, project, backup);
-  const services = queries
-    .services(project)
-    .filter((one) => one.run === undefined && one.desired !== 'removed');
+  const services = deployedServices(queries.view(), project);
   const lostVolumeIds = queries
     .all('volume')
     .filter(awaitsRestore)

@@ -11,7 +11,7 @@ import { addressOf, onlyPortOf, routesOf } from '../../model/ingress/routes.ts';
 import type { Mount, Project } from '../../model/project.ts';
 import { databaseNames, type OverrideAddition } from '../../model/revisions/override.ts';
 import { databasesIn } from '../../spec/print/edit-databases.ts';
-import { addressesIn, followingRoutesIn, hostsIn } from '../../spec/print/edit-routes.ts';
+import { addressesIn, followingRoutesIn } from '../../spec/print/edit-routes.ts';
 import { lastOf, type Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { ProjectError } from '../project-error.ts';
@@ -40,7 +40,10 @@ export async function* withSettledOptions(
   const named = (options.volumes ?? []).filter((one) => workDir == null || !isLinkedFile(one));
   const { override = '' } = source;
   // A preview gets them once its application has run.
-  if (named.length + databases.length + hostsIn(override).length === 0 || source.projectName !== owner)
+  if (
+    named.length + databases.length + addressesIn(override).length === 0 ||
+    source.projectName !== owner
+  )
     return source;
   try {
     const { project } = (await lastOf(loadGenerating(source, { services: [] }, { client: null })))

@@ -2,7 +2,7 @@ import { compareText } from '../../../base/compare-text.ts';
 import { projectDirsOf, readMounts } from '../../../model/data/mount-kinds.ts';
 import { mountName, type MountRow } from '../../../model/data/mount-table.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { deployedServices, get, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
 import { hasAnonymousVolumes, isLocalVolume } from './mounts.ts';
 import { locationsOf } from './record.ts';
@@ -36,11 +36,7 @@ export function mountRowsOf(view: View, projectName: string): MountRow[] {
 function usesOf(view: View, projectName: string): Use[] {
   const project = get(view, 'project', projectName);
   if (project === undefined) return [];
-  const services = new Map(
-    servicesOfProject(view, projectName).flatMap((one) =>
-      one.run === undefined && one.desired !== 'removed' ? [[one.name, one] as const] : [],
-    ),
-  );
+  const services = new Map(deployedServices(view, projectName).map((one) => [one.name, one]));
   const specs = Object.fromEntries([...services].map(([name, one]) => [name, one.spec]));
   const locations = Map.groupBy(locationsOf(view, projectName), (one) => one.source);
   const recorded = (source: string): string[] => (locations.get(source) ?? []).map((one) => one.nodeId);

@@ -11,7 +11,7 @@ import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { applyChanges } from '../../state/apply.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
+import { deployedServices, get, servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { problem } from '../stack-objects.ts';
 import { isPlacedByRule } from './home.ts';
@@ -30,8 +30,8 @@ export function placementWarnings(
 ): Diagnostic[] {
   if (view.tables.node.size < 2 || deployment.run !== undefined) return [];
   const next = applyChanges(view, { ...view, changes }).view;
-  const services = servicesOfProject(next, deployment.project.name)
-    .filter((one) => one.desired !== 'removed' && one.run === undefined && !isGlobal(one))
+  const services = deployedServices(next, deployment.project.name)
+    .filter((one) => !isGlobal(one))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   return [
     ...dataInProject(view, deployment, { next, services }),
