@@ -23,8 +23,9 @@ function withOverrideHint(reason: Diagnostic): Diagnostic {
     return {
       ...reason,
       hint:
-        `the application's override file has settings for ${reason.fact.service}, such as a domain, so the compose file ` +
-        'needs a service of that name. To rename it, deploy both services, and then move the settings in that file',
+        `the application's override file has settings for ${reason.fact.service}, such as a domain, ` +
+        'so the compose file needs a service of that name. ' +
+        'To rename it, deploy both services, and then move the settings in that file',
     };
   const own = "this is the application's override file: see flotilla override --help";
   return { ...reason, hint: reason.hint === undefined ? own : `${own}; ${reason.hint}` };

@@ -20,9 +20,8 @@ export function misplacedListeners(context: ManagerContext, scope: Scope): Chang
   const texts = closedTasks(context, scope).flatMap(({ serviceName, status: { closedPort } }) => {
     const service = context.queries.services(scope.projectName).find((one) => one.name === serviceName);
     const fix = closedPort && closedPortFix(serviceName, closedPort, service?.spec);
-    return fix
-      ? `${serviceName} gets no requests${closedPort.isAdded === true ? ` on port ${closedPort.port}` : ''} yet; if that lasts, ${fix}`
-      : [];
+    const where = closedPort?.isAdded === true ? ` on port ${closedPort.port}` : '';
+    return fix ? `${serviceName} gets no requests${where} yet; if that lasts, ${fix}` : [];
   });
   return Array.from(new Set(texts), (message) => ({
     kind: 'warning',

@@ -52,7 +52,8 @@ export async function linkedApplication(
     }
     if (typed?.dir !== undefined && resolve(directory, typed.dir) !== resolve(directory, dir)) {
       await context.err.write(
-        `warning: this checkout is linked to ${name}, which is not built from ${typed.dir}; deploy the new file with -p\n`,
+        `warning: this checkout is linked to ${name}, which is not built from ${typed.dir}; ` +
+          'deploy the new file with -p\n',
       );
       return null;
     }

@@ -50,9 +50,8 @@ export const initCommand: Definition = defineCommand(
     const present = files.map((one) => one.path).filter((path) => folder.text(path) !== null);
     for (const file of files) {
       write(cwd, file);
-      await context.out.write(
-        `${present.includes(file.path) ? 'Added lines to' : 'Created'} ${relative(context.cwd, join(cwd, file.path))}\n`,
-      );
+      const verb = present.includes(file.path) ? 'Added lines to' : 'Created';
+      await context.out.write(`${verb} ${relative(context.cwd, join(cwd, file.path))}\n`);
     }
     for (const warning of [...warnings, ...generated.warnings, ...losses])
       await context.err.write(`warning: ${warning}\n`);

@@ -60,7 +60,8 @@ export async function replacedImages({
     );
     return written === undefined || `${image}-`.startsWith(`${written}-`)
       ? []
-      : `service ${service} runs ${image} instead of ${written}, because the override file has it as an added database; ` +
+      : `service ${service} runs ${image} instead of ${written}, ` +
+          'because the override file has it as an added database; ' +
           `to use your own service: flotilla database rm ${kind} -p ${project.name}`;
   });
 }

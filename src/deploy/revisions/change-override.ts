@@ -125,8 +125,8 @@ async function isDeployed(
 }
 
 /**
- * Removes the service of a database if it has stayed with other orphans, and says that its data stays. A service of that
- * name in the application's own files stays, too.
+ * Removes the service of a database if it has stayed with other orphans, and says that its data stays. A service of
+ * that name in the application's own files stays, too.
  */
 async function* removeDatabase(client: Client<unknown>, project: string, kind: DatabaseKind): Reporting {
   const { service, volume } = databaseNames[kind];

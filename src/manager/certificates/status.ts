@@ -94,7 +94,9 @@ function acmeFacts(view: View, host: string, context: OrderContext, nowMs: numbe
       renewsMs: null,
       problem: {
         message,
-        hint: 'use a public name, or give the route tls: internal (after `domain add`, in the file of `flotilla override show`)',
+        hint:
+          'use a public name, or give the route tls: internal ' +
+          '(after `domain add`, in the file of `flotilla override show`)',
       },
     };
   }

@@ -102,7 +102,9 @@ export function droppedMounts(change: ComparedChange): Harm[] {
     if (file !== from.target && !change.spared.includes(path))
       return {
         ...harm,
-        message: `the former image of ${service.name} has its own ${file}, and can't reach the one in ${placeText(from)}`,
+        message:
+          `the former image of ${service.name} has its own ${file}, ` +
+          `and can't reach the one in ${placeText(from)}`,
         hint:
           'deploy the former code again, which keeps that file; to roll back without it: ' +
           `${rollback} ${change.deployment.restores}`,
