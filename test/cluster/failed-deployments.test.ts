@@ -86,6 +86,11 @@ function command(world, decide) {
   world.settle(500);
 }
 
+function update(world, serviceName, spec) {
+  const put = servicePut(world.view, { projectName: 'shop', serviceName, spec, isForced: false });
+  command(world, (view) => withPut(view, put, decideStack(view, put, world.idGenerator).changes, 1));
+}
+
 describe.for([
   ['a new version of the site', 'web:2'],
   ['the same version of the site', 'web:1'],
@@ -186,21 +191,42 @@ describe.for([
   });
 });
 
-test.for([
-  ['stop', (view) => decideStop(view, scope(['migrate']))],
-  ['rm', (view) => decideRemove(view, { ...scope(['migrate']), isStopping: false }).changes],
-  ['rm -s', (view) => decideRemove(view, { ...scope(['migrate', 'web']), isStopping: true }).changes],
-])('after a failed first deployment, `%s` starts no dependent', ([, decide]) => {
+describe.for([
+  ['service_completed_successfully', { exits: 1 }, { exits: 0 }],
+  ['service_healthy', { health: 'unhealthy' }, { health: 'healthy' }],
+  ['service_started', { rejects: true }, {}],
+] as const)('after a first deployment has failed at %s', ([condition, bad, fixed]) => {
   const shop = (image) => ({
-    migrate: service({ image }),
-    web: service({ image: 'web', depends_on: dependsOn({ migrate: 'service_completed_successfully' }) }),
+    first: service({ image, ...(condition === 'service_healthy' && check) }),
+    web: service({ image: 'web', depends_on: dependsOn({ first: condition }) }),
     proxy: service({ image: 'proxy', depends_on: dependsOn({ web: 'service_started' }) }),
   });
-  const world = worldWith({ bad: { exits: 1 }, fixed: { exits: 0 } });
-  expect(up(world, shop('bad'))).toBe('failed');
-  command(world, decide);
-  expect(serving(world)).toBe('');
-  expect([up(world, shop('fixed')), serving(world)]).toEqual(['reached', 'proxy web']);
+  const failed = () => {
+    const world = worldWith({ bad, fixed });
+    expect(up(world, shop('bad'))).toBe('failed');
+    return world;
+  };
+
+  test.for([
+    ['stop', (view) => decideStop(view, scope(['first']))],
+    ['rm', (view) => decideRemove(view, { ...scope(['first']), isStopping: true }).changes],
+    [
+      'rm of both',
+      (view) => decideRemove(view, { ...scope(['first', 'web']), isStopping: true }).changes,
+    ],
+  ])('`%s` starts no dependent', ([, decide]) => {
+    const world = failed();
+    command(world, decide);
+    expect(serving(world)).toBe('');
+    expect(up(world, shop('fixed'))).toBe('reached');
+    expect(serving(world)).toContain('proxy web');
+  });
+
+  test('a `service update` that mends the dependency starts them', () => {
+    const world = failed();
+    update(world, 'first', shop('fixed').first);
+    expect(serving(world)).toContain('proxy web');
+  });
 });
 
 describe.for(['service_started', 'service_healthy'] as const)(
@@ -326,15 +352,8 @@ describe('after the update of a dependency was rolled back', () => {
     const world = worldWith(behaviours);
     up(world, shop('api:1', 'web:1'));
     up(world, shop('api:2', 'web:2'));
-    const spec = { ...shop('api:1', 'web:1').api, environment: { LOG: 'debug' } };
-    const put = servicePut(world.view, {
-      projectName: 'shop',
-      serviceName: 'api',
-      spec,
-      isForced: false,
-    });
-    command(world, (view) => withPut(view, put, decideStack(view, put, world.idGenerator).changes, 1));
-    expect(serving(world)).toBe('api:1 web:1');
+    update(world, 'api', { ...shop('api:1', 'web:1').api, environment: { LOG: 'debug' } });
+    expect([serving(world), testRuns(world)]).toEqual(['api:1 web:1', 1]);
     expect([up(world, shop('api:1', 'web:2')), serving(world)]).toEqual(['reached', 'api:1 web:2']);
   });
 

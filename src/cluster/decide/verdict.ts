@@ -66,14 +66,16 @@ export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Ve
   if (name == null) return holds;
   const dependency = project.services.get(name);
   const isOneOff = service.spec.depends_on?.[name]?.condition === 'service_completed_successfully';
+  const hasRun = (project.tasks.get(service.name) ?? []).some((task) => task.status.startedMs !== null);
   const isUnmended =
     dependency?.desired !== 'running' ||
     hasFailure(dependency) ||
     dependency.replicas === 0 ||
     (project.tasks.get(name) ?? []).every(isLeaving) ||
     dependency.isRolledBackByHand === true ||
-    // `service update` changes the former version, to which a failed update has returned.
-    (dependency.putMs !== undefined && !isOneOff);
+    // `service update` changes the former version, to which a failed update has returned. That is good enough
+    // for a service that has never run.
+    (dependency.putMs !== undefined && !isOneOff && hasRun);
   if (isUnmended)
     return {
       kind: 'failed',

@@ -10,8 +10,8 @@ import { isServedFormer, restartOf } from './restarts.ts';
 
 /**
  * Holds the dependents whose new containers wait for this service when it fails, and releases them once it is mended.
- * It fails if its update does, if it is a one-off that doesn't complete, or if it is held itself. Without the hold, its
- * rollback or its removal would let them start. An atomic deployment returns all services by itself.
+ * It fails if its update does, or if it can't meet their condition. Without the hold, its rollback or its removal would
+ * let them start. An atomic deployment returns all services by itself.
  * In: `next`, what its update changes in the service now.
  */
 export function holdDependents(
@@ -30,9 +30,7 @@ export function holdDependents(
       return isMended && !isFailing ? patch<'service'>(dependent, { failedDependency: null }) : [];
     }
     const hasFailed =
-      (edge.condition === 'service_completed_successfully' || service.failedDependency != null) &&
-      dependent.failedDependency == null &&
-      verdictOfEdge(project, edge).kind === 'failed';
+      dependent.failedDependency == null && verdictOfEdge(project, edge).kind === 'failed';
     if (isAtomic || !(isFailing || hasFailed) || dependent.ignoredDependencies?.includes(service.name))
       return [];
     const tasks = project.tasks.get(edge.from) ?? [];
