@@ -38,7 +38,9 @@ function isUntouched({ before, after }: Outcome, service: string): boolean {
 /** Whether only Docker has replaced a container into which `watch` has copied files. */
 function hasLostSyncedFiles(turn: Turn, service: string): boolean {
   const isSynced = JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('sync');
-  return isSynced && isUntouched(turn.ours, service) && !isUntouched(turn.docker, service);
+  const hasKept = ({ before, after }: Outcome): boolean =>
+    containersOf(after, service).every(({ id }) => before.containers.some((one) => one.id === id));
+  return isSynced && hasKept(turn.ours) && !hasKept(turn.docker);
 }
 
 /** Whether Docker's `start` has waited for a failed job, although no service that needs it has a container. */
@@ -244,6 +246,27 @@ export const intended: readonly Intended[] = [
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
   },
   {
+    quote: 'The next deployment or `service update` starts it again.',
+    explains: ({ aspect, service, docker }, { step, earlier }) =>
+      aspect === 'state' &&
+      docker === '' &&
+      /^(?:stack deploy|service update)/.test(step) &&
+      earlier.includes(`stop @${service}`),
+  },
+  {
+    quote: "`start` and `restart` don't let a new version pass a dependency that has failed.",
+    explains: ({ service }, { step, docker, ours }) => {
+      const variablesOf = ({ before }: Outcome): string =>
+        JSON.stringify(containersOf(before, service).map((one) => one.variables));
+      return (
+        /^(?:compose )?(?:re)?start$/.test(verbOf(step)) &&
+        ours.stderr.includes('CLUSTER_DEPENDENCY_FAILED') &&
+        (variablesOf(docker) !== variablesOf(ours) ||
+          ours.before.containers.some((one) => one.state === 'created'))
+      );
+    },
+  },
+  {
     quote: 'The port is balanced over the healthy replicas.',
     explains: ({ service }, { docker, ours }) =>
       servicesIn(ours.after).some((one) => {
@@ -403,6 +426,14 @@ export const intended: readonly Intended[] = [
       docker.includes('/anonymous=empty') &&
       !ours.includes('/anonymous=empty') &&
       earlier.some((one) => /scale |replicas/.test(one)),
+  },
+  {
+    quote: 'Stopped dependents stay stopped.',
+    explains: ({ service }, turn) =>
+      turn.step.startsWith('write ') &&
+      definitionOf(turn, service).depends_on !== undefined &&
+      !serves(turn.ours.before, service) &&
+      isUntouched(turn.ours, service),
   },
   {
     quote: 'All services are built.',

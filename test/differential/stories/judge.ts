@@ -95,9 +95,10 @@ function isSame(one: Finding, other: Finding): boolean {
 
 /** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
 function isComparable(turn: Turn): boolean {
-  // After such a command, the services also have another history.
+  // After such a command, the services also have another history, and other secrets and configs.
   const hasOtherPast =
-    turn.step.includes('rollback') && turn.earlier.some((one) => /^compose (?:up|down)/.test(one));
+    /rollback|^(?:secret|config) rm/.test(turn.step) &&
+    turn.earlier.some((one) => /^compose (?:up|down)/.test(one));
   return !isComposeOnStack(turn) && !hasOtherPast && !/^(?:reboot|interrupt )/.test(turn.step);
 }
 
@@ -248,7 +249,7 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   if (
     rollsBack &&
     /^(?:end-process|kill|rm) /.test(step) &&
-    /^(?:variables|files|settings)$/.test(aspect)
+    (/^(?:variables|files|settings)$/.test(aspect) || (difference.docker === '' && ours === 'serving'))
   )
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.

@@ -130,6 +130,7 @@ function waitsForDependencies(turn: Turn, { before, after }: Outcome): Finding[]
 /** Law 2: a dry run says what the run will do. It can't know the result of a build or a pull. */
 function wasForetold({ step, ours, rehearsal, workspace }: Turn): Finding[] {
   if (rehearsal === undefined || /--build|--pull/.test(step)) return [];
+  if ([rehearsal, ours].every((one) => one.stderr.includes('Pulling'))) return [];
   if (/pull_policy/.test(JSON.stringify(checkoutOf(workspace).model))) return [];
   const told = ({ code, progress = [], stderr }: Outcome): string =>
     code === 0
