@@ -102,3 +102,11 @@ test.for([
   const fields = failuresAfter({}, { ...status, lastFailure: { ...status, wasUnhealthy } });
   expect(problemsOf(withTask(deployed(), status, fields))).toMatchObject([{ cause }]);
 });
+
+test.for([
+  [{ exitCode: 1 }, 'flotilla database reset -p shop'],
+  [{ exitCode: 137, oomKilled: true }, 'memory'],
+])('a new database whose first start ends with %j gets a fix with "%s"', ([ending, fix]) => {
+  const world = withTask(deployed({}), { state: 'exited', isFirstStartOpen: true, ...ending });
+  expect(problemsOf(world).map((one) => one.fix)).toEqual([expect.stringContaining(fix)]);
+});

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { removalErrorOf } from '../../cluster/decide/waits.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { ContainerEvent } from '../../model/container.ts';
@@ -40,9 +41,10 @@ export async function waitForRemoval({
         (!isElsewhere || (task.desired === 'removed' && isNodeDown(queries, task))))
     )
       resolve();
-    // NOTE: an error of an earlier desired state is unrelated.
-    else if (task.status.desired === 'removed' && task.status.error !== null)
-      reject(notRemoved(task.status.error));
+    else {
+      const error = removalErrorOf(task);
+      if (error !== null) reject(notRemoved(error));
+    }
   };
   const onEvent = (event: ContainerEvent): void => {
     if (event.kind === 'removed' && event.containerId === containerId) resolve();

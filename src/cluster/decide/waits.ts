@@ -1,7 +1,7 @@
 import { runRecords } from '../../model/git.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import { allRunsOf } from '../schedules/frequent-runs.ts';
 import { isAlive } from '../state/node-use.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
@@ -107,11 +107,11 @@ function removalText(view: View, task: TaskObject): string {
   const node = get(view, 'node', task.nodeId ?? '');
   if (node !== undefined && node.status !== 'ready')
     return `is being removed, once node ${node.hostname} is back`;
-  if (isRemovalFailing(task)) return 'is being removed, which keeps failing';
+  if (removalErrorOf(task) !== null) return 'is being removed, which keeps failing';
   return isAlive(task) ? 'is being removed, once it has stopped' : 'is being removed';
 }
 
-/** Whether the node has tried to remove the container, and has failed. It then keeps trying. */
-export function isRemovalFailing({ desired, status }: TaskObject): boolean {
-  return desired === 'removed' && status.desired === 'removed' && status.error !== null;
+/** Why the node has failed to remove the container, or null. It then keeps trying. */
+export function removalErrorOf({ status }: TaskObject): ObjectError | null {
+  return status.desired === 'removed' ? status.error : null;
 }

@@ -14,7 +14,7 @@ import { lastStopFailure } from './updates/stop-failures.ts';
 import { failureOutlook, updateLines } from './updates/update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
-import { isRemovalFailing, waitOf } from './waits.ts';
+import { removalErrorOf, waitOf } from './waits.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
 import { hasFailed, versionsOf } from './revisions.ts';
@@ -130,7 +130,7 @@ function waitingText({ project, service, task }: Context): string {
   const wait = waitOf(project, service, task);
   if (error === null || error.code === 'CLUSTER_DEPENDENCY_FAILED') return wait;
   const message = withoutContainerName(error.message, task.containerName);
-  if (isLeaving(task)) return isRemovalFailing(task) ? `${wait}: ${message}` : wait;
+  if (isLeaving(task)) return removalErrorOf(task) !== null ? `${wait}: ${message}` : wait;
   // The hint has the reason of each node.
   return `waits: ${message}${error.code === 'CLUSTER_NO_NODE' && error.hint !== null ? `: ${error.hint}` : ''}`;
 }

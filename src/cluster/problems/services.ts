@@ -14,7 +14,7 @@ import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
 import { isPaused, presentUpdate } from '../decide/update.ts';
 import { updateError } from '../decide/updates/update-text.ts';
 import { verdictOf } from '../decide/verdict.ts';
-import { isRemovalFailing } from '../decide/waits.ts';
+import { removalErrorOf } from '../decide/waits.ts';
 import {
   allOf,
   get,
@@ -80,8 +80,7 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   );
   const failing = slotCount(tasks.filter((_, index) => failures[index] !== null));
   const name = tasks[0]?.containerName ?? service.name;
-  const isOfFiles =
-    ['unhealthy', 'crash-loop', 'exited'].includes(first.kind) && first.isOfMemory !== true;
+  const isOfFiles = ['unhealthy', 'crash-loop', 'exited'].includes(first.kind);
   const {
     lostNode: _node,
     isOfMemory: _memory,
@@ -237,7 +236,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       sinceMs: updatedMs,
     };
   const rivals = task.desired === 'fetched' ? tasksOfService(view, task.serviceId) : [];
-  const stuck = rivals.find((one) => one.slot === task.slot && isRemovalFailing(one));
+  const stuck = rivals.find((one) => one.slot === task.slot && removalErrorOf(one) !== null);
   if (stuck !== undefined)
     return {
       kind: 'not-started',
