@@ -12,6 +12,7 @@ import {
   emptyWorkspace,
   filesOf,
   isEdit,
+  mergedFile,
 } from '../differential/stories/workspace.ts';
 import type { Machine } from './machine.ts';
 import { files } from './memory-files.ts';
@@ -28,6 +29,7 @@ const restMs = 40_000;
 function stepsOf({ world }: Stage, seed: number): string[] {
   return storyOf('swarm', seed)
     .filter((step) => !unsimulated.test(step))
+    .map((step) => step.replace(mergedFile, 'compose.yaml'))
     .flatMap((step) =>
       isEdit(step) ? [step] : [step, ...pick(world.random, [[], [], [], ['lose-node']])],
     );

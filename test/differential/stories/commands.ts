@@ -202,5 +202,6 @@ function containerCommand(drawing: Drawing): Step {
         'image prune -af',
         `pull ${repository}:latest`,
         'volume rm app_data',
+        'volume create app_store',
       ]);
 }

@@ -2,6 +2,7 @@ import { parse } from 'yaml';
 import { type Random, randomBelow } from '../../../src/base/random.ts';
 import { pick, type Step } from '../steps.ts';
 import { repository } from './registry.ts';
+import { sharedAlias } from './scene.ts';
 import type { EditName, Theme } from './themes.ts';
 import { checkoutOf, isBroken, projectOf, type Workspace } from './workspace.ts';
 
@@ -44,6 +45,8 @@ export function containerOf(drawing: Drawing): string {
   return `@${projectOf(drawing.workspace)}_${someService(drawing)}`;
 }
 
+const aliased = `{default: {aliases: [${sharedAlias}]}}`;
+
 /** A key of a service, the percentage of new services that have it, and its values. */
 type Key = readonly [path: string, percent: number, values: readonly string[]];
 
@@ -58,7 +61,7 @@ function keysOf({ kind, workspace }: Drawing, name: string): Key[] {
       30,
       ports.flatMap((port) => ['', '', '127.0.0.1:'].map((host) => `["${host}${port}:80"]`)),
     ],
-    ['networks', 25, ['[front]', '[back]', '[front, back]', '[default, back]']],
+    ['networks', 25, ['[front]', '[back]', '[front, back]', '[default, back]', aliased, aliased]],
     [
       'volumes',
       45,

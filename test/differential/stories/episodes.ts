@@ -74,7 +74,18 @@ function* undo(now: () => Drawing, version: number): Generator<Step> {
 
 /** A command, its opposite, and perhaps something in between. */
 function* pause(now: () => Drawing, version: number): Generator<Step> {
-  const { random } = now();
+  const { random, kind, workspace } = now();
+  const name = someService(now());
+  const [port] =
+    /808\d/.exec(JSON.stringify(checkoutOf(workspace).model.services[name].ports ?? '')) ?? [];
+  // A developer runs one service outside the engine for a while.
+  if (kind === 'compose' && port !== undefined && chance(random, 20))
+    return yield* [
+      `compose stop ${name}`,
+      `listen ${port}`,
+      `compose up -d --scale ${name}=0`,
+      'listen 0',
+    ];
   const [away, back] = themed(now(), () => opposites(now()));
   yield away;
   if (chance(random, 15)) yield 'reboot';

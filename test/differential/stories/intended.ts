@@ -11,7 +11,7 @@ import {
   verbOf,
   wasScaled,
 } from './turn.ts';
-import { checkoutOf, hasBrokenVersion, isBroken, needsOf } from './workspace.ts';
+import { checkoutOf, hasBrokenVersion, isBroken, isEdit, needsOf } from './workspace.ts';
 
 export type Intended = {
   /** Words of the manual that state the difference. A unit test looks for them. */
@@ -131,12 +131,12 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
-    quote: '`down -v` and a volume that another project has created',
+    quote: '`down -v` and a volume that the project has not created',
     explains: ({ aspect, docker, ours }, turn) =>
       aspect === 'volumes' &&
-      turn.step.includes('down -v') &&
       ours.length > docker.length &&
-      hasEdited(turn, /^cd other/),
+      (turn.ours.stderr.includes('this application has not created it') ||
+        (/down -v \w/.test(turn.step) && hasEdited(turn, /^cd other|^volume create/))),
   },
   {
     quote: 'A running service is updated, after its migration.',
@@ -520,7 +520,7 @@ export const intended: readonly Intended[] = [
     explains: ({ service, aspect }, { ours, earlier }) =>
       ours.stderr.includes('and a new one is created') ||
       (aspect === 'state' &&
-        earlier.at(-1) === `rm -f @${service}` &&
+        earlier.findLast((one) => !isEdit(one)) === `rm -f @${service}` &&
         !earlier.some((one) => one.startsWith('stack '))),
   },
 ];

@@ -4,8 +4,8 @@ import { intended } from './intended.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
-import type { Reference } from './reference.ts';
-import { answerOn, answerTo, type Container, type Scene } from './scene.ts';
+import type { Outcome, Reference } from './reference.ts';
+import { answerOn, answerTo, type Container, type Scene, sharedAlias } from './scene.ts';
 import type { Stage } from './stages.ts';
 import {
   containersOf,
@@ -67,6 +67,7 @@ export async function judge(
         ...lostData(one, stage),
         ...(await silentPorts(one)),
         ...(await silentNames(one)),
+        ...(await silentAlias(one)),
       ].filter(
         (found) =>
           !followsInterruption(found, one, turns) && !failures.some((known) => isSame(found, known)),
@@ -76,7 +77,7 @@ export async function judge(
     turns.push(turn);
     before = await player.endStep(turn.ours.after, index);
   }
-  await player.interrupt();
+  await player.end();
   return {
     failures,
     turns,
@@ -334,6 +335,19 @@ async function silentNames({ ours: { after }, earlier }: Turn): Promise<Finding[
     : [{ aspect: 'name', service: from.service, text: `${answer || 'nothing'} answers as ${name}` }];
 }
 
+/** A name that several services share always answers if those that run are well. The answers take turns. */
+async function silentAlias({ ours: { after } }: Turn): Promise<Finding[]> {
+  const running = after.containers.filter((one) => one.pid !== 0);
+  const holdersFor = ({ networks }: Container): Container[] =>
+    running.filter(({ aliasedOn = '' }) => networks.includes(aliasedOn));
+  const from = running.find((one) => one.aliasedOn === undefined && holdersFor(one).length > 0);
+  if (from === undefined || running.some((one) => one.state !== 'serving')) return [];
+  const answers = [await answerTo(from, sharedAlias), await answerTo(from, sharedAlias)];
+  return answers.includes('')
+    ? [{ aspect: 'name', service: from.service, text: `nothing answers as ${sharedAlias}` }]
+    : [];
+}
+
 /** The ports that Docker publishes, and on which the same service of Flotilla doesn't answer. */
 async function silentPorts(turn: Turn): Promise<Finding[]> {
   const isAlike =
@@ -343,10 +357,16 @@ async function silentPorts(turn: Turn): Promise<Finding[]> {
   const own = turn.ours.after.containers.flatMap(({ ports, service, state }) =>
     state === 'serving' ? ports.map((port) => [port, service]) : [],
   );
+  const had = ({ before }: Outcome, port: string): boolean =>
+    before.containers.some((one) => !one.isTask && one.ports.includes(port));
+  // A refused deployment may have left a port behind that Docker has changed.
+  const ofDocker = Object.entries(isAlike ? turn.docker.ports : {}).filter(
+    ([port]) => had(turn.ours, port) || !had(turn.docker, port),
+  );
   const findings: Finding[] = [];
   for (const [port, service] of Object.entries<string>({
     ...Object.fromEntries(own),
-    ...(isAlike ? turn.docker.ports : {}),
+    ...Object.fromEntries(ofDocker),
   })) {
     const answer = await answerOn(port);
     if (serves(turn.ours.after, service) && answer !== service.replace(/^[^_]+_|\/run$/g, ''))
@@ -370,7 +390,10 @@ async function settled(
     const isStarting = containers.some((one) => one.state === 'starting');
     if (now !== last) [changedMs, last] = [performance.now(), now];
     const isAlike =
-      differencesOf(turn).length === 0 && !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
+      differencesOf(turn).length === 0 &&
+      // After an error, the other services are still being deployed.
+      !(isDeployment(turn) && turn.ours.code !== 0) &&
+      !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
     const neededMs =
       findings.length > 0 || isStarting ? quietMs.finding : isAlike ? 0 : quietMs.difference;
     if (performance.now() >= Math.min(changedMs + stretched(neededMs), beganMs + stretched(settleMs)))

@@ -1,15 +1,24 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Ran, runProcess } from '../../run-process.ts';
 import { signalIfThere } from '../../processes.ts';
 import type { Step } from '../steps.ts';
 import { pauseSince, stretched, untilIdle } from './load.ts';
-import { repository } from './registry.ts';
+import { listenIn, repository } from './registry.ts';
 import { type Container, markData, type Scene, sceneOf, unmarked } from './scene.ts';
 import type { Stage } from './stages.ts';
-import { checkoutOf, edited, emptyWorkspace, filesOf, isEdit, type Workspace } from './workspace.ts';
+import {
+  checkoutOf,
+  edited,
+  emptyWorkspace,
+  filesOf,
+  isEdit,
+  mergedFile,
+  type Workspace,
+} from './workspace.ts';
 
 /** `progress` has the lines about containers, such as `app-web-1 Recreated`. */
 export type Result = Pick<Ran, 'code' | 'stderr'> & { readonly progress?: readonly string[] };
@@ -24,6 +33,7 @@ export class Player {
   readonly #stage: Stage;
   #workspace = emptyWorkspace;
   #background: { readonly child: ChildProcess; readonly ended: Promise<Ran> } | undefined;
+  #listener: Server | undefined;
   #lastOutputMs = 0;
 
   private constructor(stage: Stage) {
@@ -47,7 +57,8 @@ export class Player {
   async play(step: Step): Promise<Result | null> {
     this.#workspace = edited(this.#workspace, step);
     if (step.startsWith('tag ')) this.#stage.registry.moveTag(this.#workspace.tag);
-    this.#writeFiles();
+    if (step.startsWith('listen ')) await this.#listen(Number(step.split(' ')[1]));
+    this.#writeFiles(this.#workspace.cwd);
     if (isEdit(step)) return this.#background === undefined ? null : this.#untilSilent();
     if (step === '^C') return this.interrupt();
     if (step === 'reboot' || step === 'restart-daemon') {
@@ -57,6 +68,7 @@ export class Player {
     }
     const before = /@|^interrupt /.test(step) ? await this.look() : { containers: [], volumes: [] };
     if (step.startsWith('end-process ')) return this.#endProcess(before, step.replace(/.*@/, ''));
+    if (step.includes(mergedFile)) await this.#merge();
     const args = step
       .replace(/^interrupt | &$/, '')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service))
@@ -95,6 +107,12 @@ export class Player {
     return this.look();
   }
 
+  /** Ends all that the story has left running outside the engine. */
+  async end(): Promise<void> {
+    await this.interrupt();
+    await this.#listen(0);
+  }
+
   /** Presses Ctrl-C, if a command runs in the background. */
   async interrupt(): Promise<Result> {
     if (this.#background === undefined) return nothing;
@@ -117,14 +135,29 @@ export class Player {
     return nothing;
   }
 
+  /** Takes a port of the host, as another program would. With 0, it only releases the former one. */
+  async #listen(port: number): Promise<void> {
+    this.#listener?.close();
+    this.#listener = port === 0 ? undefined : await listenIn(this.#stage.network, port);
+    this.#listener?.on('connection', (client) => client.destroy());
+  }
+
+  async #merge(): Promise<void> {
+    this.#writeFiles('release');
+    const start = (): ChildProcess =>
+      this.#stage.start('release', ['stack', 'config', '-c', 'compose.yaml']);
+    const { stdout } = await runProcess(start, { timeoutMs: stretched(commandMs) });
+    writeFileSync(join(this.#stage.pathOf(this.#workspace.cwd), mergedFile), stdout);
+  }
+
   async #untilSilent(): Promise<Result> {
     await untilIdle(silenceMs, (sinceMs) => this.#lastOutputMs < sinceMs);
     return nothing;
   }
 
   /** Writes in place, and only what has changed, because mounts and watchers notice both. */
-  #writeFiles(): void {
-    const dir = this.#stage.pathOf(this.#workspace.cwd);
+  #writeFiles(cwd: string): void {
+    const dir = this.#stage.pathOf(cwd);
     const files = filesOf(checkoutOf(this.#workspace));
     if (!('compose.override.yaml' in files)) rmSync(join(dir, 'compose.override.yaml'), { force: true });
     for (const [name, text] of Object.entries(files)) {

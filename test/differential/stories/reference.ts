@@ -51,7 +51,7 @@ export async function playOnDocker(
     outcomes.push({ ...result, before, after, ports });
     before = await player.endStep(after, index);
   }
-  await player.interrupt();
+  await player.end();
   return outcomes;
 }
 

@@ -6,9 +6,9 @@ import { gunzipSync } from 'node:zlib';
 import { layerOf } from '../../bench/pair.ts';
 import { addImage, startFakeRegistry } from '../../fakes/registry.ts';
 
-const port = 5999;
+const registryPort = 5999;
 /** Its tags are `1`, `2`, `crash`, `sick`, `latest`, which a story moves, and `built-web` after a push. */
-export const repository = `127.0.0.1:${port}/app`;
+export const repository = `127.0.0.1:${registryPort}/app`;
 
 /** What each container runs. It crashes or stays unhealthy if its variables, its image or its source say so. */
 const program = `rm -f /tmp/well
@@ -38,7 +38,8 @@ export async function startRegistry(
     addImage(registry, 'app', tag, [layer], { config, pack: () => packed });
   };
   for (const tag of ['1', '2', 'crash', 'sick']) add(tag, tag);
-  const server = opened.adopt(await listenIn(network), (one) => void one.close());
+  const server = opened.adopt(await listenIn(network, registryPort), (one) => void one?.close());
+  if (server === undefined) throw new Error(`port ${registryPort} is taken`);
   server.on('connection', (client) => {
     const upstream = connect(Number(new URL(registry.url).port), '127.0.0.1');
     pipeline(client.unref(), upstream.unref(), client, () => undefined);
@@ -52,9 +53,10 @@ export async function startRegistry(
   };
 }
 
-/** A process in that network opens the port, and hands it over. */
-async function listenIn(network: readonly string[]): Promise<Server> {
-  const script = `const server = net.createServer().listen(${port}, '127.0.0.1', () => process.send('', server))`;
+/** A process in that network opens the port, and hands it over. undefined: the port is taken. */
+export async function listenIn(network: readonly string[], port: number): Promise<Server | undefined> {
+  const script = `const server = net.createServer().on('error', () => process.send(''));
+    server.listen(${port}, '127.0.0.1', () => process.send('', server))`;
   const [file, ...args] = [...network, process.execPath, '-e', script];
   const child = spawn(file, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   const [, server] = await once(child, 'message');

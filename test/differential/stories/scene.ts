@@ -32,7 +32,12 @@ export type Container = {
   readonly settings: Readonly<Record<string, string>>;
   readonly networks: readonly string[];
   readonly ports: readonly string[];
+  /** The network on which it has the `sharedAlias`. */
+  readonly aliasedOn?: string | undefined;
 };
+
+/** A name that several services may have. */
+export const sharedAlias = 'anyone';
 
 /** The state of an engine. */
 export type Scene = {
@@ -101,6 +106,9 @@ function containerOf(inspected: any, services: any[]): Container {
     networks: Object.keys(NetworkSettings.Networks ?? {})
       .filter((one) => one !== 'ingress')
       .sort(),
+    aliasedOn: Object.entries<any>(NetworkSettings.Networks ?? {}).find(([, one]) =>
+      one.Aliases?.includes(sharedAlias),
+    )?.[0],
     ports: [
       ...new Set(
         Object.entries<any>(NetworkSettings.Ports ?? {}).flatMap(([target, all]) =>

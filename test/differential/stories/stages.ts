@@ -15,6 +15,8 @@ import { type Registry, startRegistry } from './registry.ts';
 export type Stage = {
   readonly api: DockerClient;
   readonly registry: Registry;
+  /** The prefix of commands that run in the engine's network. */
+  readonly network: readonly string[];
   /** The path of a story's directory on this machine. */
   readonly pathOf: (dir: string) => string;
   /** Starts the engine's command in a process group of its own, as a shell does. */
@@ -44,6 +46,7 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
   const stage: Stage = {
     api,
     registry: await startRegistry(opened, docker.network),
+    network: docker.network,
     pathOf: (dir) => docker.folder(join('story', dir)),
     start: (dir, args) => {
       // Through `docker`, Compose would be started twice.
@@ -91,6 +94,7 @@ export async function flotillaStage(
   const stage: Stage = {
     api,
     registry: await startRegistry(opened, []),
+    network: [],
     pathOf,
     start: (dir, args) => spawn(flotilla, args, { detached: true, cwd: pathOf(dir), env: world.env }),
     events: {

@@ -1,7 +1,7 @@
 import { pick, type Step } from '../steps.ts';
 import { chance, type Drawing, ports, someService } from './edits.ts';
 import { repository } from './registry.ts';
-import { checkoutOf, projectOf } from './workspace.ts';
+import { checkoutOf, mergedFile, projectOf } from './workspace.ts';
 
 // The commands and flags are those of `docker stack --help`, `docker service --help`, `secret` and `config`.
 
@@ -9,9 +9,9 @@ export function stackDeploy({ random, workspace }: Drawing): Step {
   const { model, override } = checkoutOf(workspace);
   const hasOverride = Object.keys(override).some((one) => one in model.services);
   const resolving = ['always', 'changed', 'never'].map((one) => `--resolve-image ${one}`);
+  const plain = `compose.yaml${hasOverride && chance(random, 50) ? ' -c compose.override.yaml' : ''}`;
   return words(
-    'stack deploy -c compose.yaml',
-    hasOverride && chance(random, 50) ? '-c compose.override.yaml' : '',
+    `stack deploy -c ${chance(random, 8) ? mergedFile : plain}`,
     pick(random, ['', '', '', '', '--prune', '--prune', ...resolving]),
     chance(random, 40) ? '--detach=false' : '',
     projectOf(workspace),
@@ -28,7 +28,7 @@ export function swarmCommand(drawing: Drawing, version: number): Step {
     serviceCreate(drawing),
     serviceCreate(drawing),
     // A script's variable may be empty.
-    `stack rm ${pick(random, [stack, stack, stack, '""'])}`,
+    `stack rm ${pick(random, [stack, stack, stack, '""', 'solo'])}`,
     cleanUp(drawing),
     pick(random, [
       `secret create ${stack}_token token.txt`,

@@ -34,8 +34,11 @@ export const emptyWorkspace: Workspace = {
   tag: '1',
 };
 
+/** The output of `stack config`, made in a directory that is not named like the stack. */
+export const mergedFile = 'merged.yaml';
+
 export function isEdit(step: Step): boolean {
-  return /^(?:set|unset|declare|override|move|write|tag|cd) /.test(step);
+  return /^(?:set|unset|declare|override|move|write|tag|cd|listen) /.test(step);
 }
 
 export function checkoutOf({ checkouts, cwd }: Workspace): Checkout {
