@@ -134,8 +134,8 @@ export function differenceOf(
     changesOf(listChanges(former.services, state.services), (value) => ({
       key: `service ${value.networkId} ${value.ip}`,
       kind: 'service',
-      // DNS answers don't depend on the members.
-      value: { ...value, members: [], whenEmpty: 'refuse' },
+      // DNS answers only depend on whether there is a member.
+      value: { ...value, members: value.members.slice(0, 1), whenEmpty: 'refuse' },
     })),
     changesOf(
       chunkChanges(former.overlay?.endpoints ?? [], state.overlay?.endpoints ?? []),

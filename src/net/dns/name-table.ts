@@ -144,7 +144,7 @@ function changeNames(
     of,
     ip: one.ip,
     ip6: one.ip6,
-    isInRotation: isService || one.isInRotation,
+    isInRotation: isService ? one.members.length > 0 : one.isInRotation,
     ...(isService ? { tasksName: one.tasksName, callers: one.callers } : {}),
   };
   for (const name of new Set(one.names)) {
