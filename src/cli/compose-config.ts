@@ -1,7 +1,9 @@
 import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
+import { isRecord } from '../base/record.ts';
 import type { Loaded, Phases } from '../spec/input.ts';
 import { load, loadUntyped } from '../spec/load.ts';
+import type { ComposeFlags } from './compose/flags.ts';
 import { wordOf } from './compose/options.ts';
 import { type CliContext, ExitWith } from './context.ts';
 import { plainLine, plainText } from './print/plain-text.ts';
@@ -10,6 +12,7 @@ import { hasError, invalidProject, withSources } from '../deploy/project-error.t
 import { findProject, runLoader } from '../deploy/read-project.ts';
 import type { ProjectFlags, Reader, ReadContext } from '../deploy/read-project.ts';
 import { readerOf } from '../deploy/revisions/dotenv-reader.ts';
+import { keepsDirectoryNames } from './stack-config.ts';
 import { withStored } from './stored-source.ts';
 import { writeOutputFile } from './write-chunks.ts';
 
@@ -27,15 +30,17 @@ type Options = Readonly<Record<string, unknown>>;
 
 export async function config(
   context: ConfigContext,
-  flags: ProjectFlags & { readonly allResources?: boolean },
+  flags: ProjectFlags & Pick<ComposeFlags, 'allResources' | 'stack'>,
   services: readonly string[],
   given: Options,
 ): Promise<void> {
-  const options: Options = { ...given, allResources: flags.allResources };
-  const format = wordOf('--format', options['format'], ['yaml', 'json']) ?? '';
+  const format = wordOf('--format', given['format'], ['yaml', 'json']) ?? '';
   const source = await withStored(context, { ...flags, cwd: context.cwd, env: context.env });
   const project = findProject(source, source);
   const reader = readerOf(source, project, source.reader);
+  // A stack only gets its name when it is deployed.
+  const nameResources = flags.stack === undefined || (await needsNames(context, project, reader));
+  const options: Options = { ...given, allResources: flags.allResources, nameResources };
   const target = wordOf('--check-target', options['checkTarget'], ['laptop', 'cluster']);
   if (target !== undefined) {
     const loaded = await typedProject(context, project, reader, services, options);
@@ -65,6 +70,16 @@ async function deliver(context: ConfigContext, options: Options, text: string): 
 }
 
 type Found = ReturnType<typeof findProject>;
+
+async function needsNames(context: ConfigContext, project: Found, reader: Reader): Promise<boolean> {
+  const phases = { nameResources: false, resolveEnvironment: false };
+  const result = runLoader(reader, ({ provided, links }) =>
+    loadUntyped({ ...project.input, phases, provided, links }),
+  );
+  return (
+    result.kind !== 'failed' && isRecord(result.model) && keepsDirectoryNames(context, result.model)
+  );
+}
 
 async function typedText(
   context: ConfigContext,
@@ -190,6 +205,7 @@ function arePinned(options: Options): boolean {
 function phasesOf(options: Options): Partial<Phases> {
   return {
     normalize: options['normalize'] !== false,
+    nameResources: options['nameResources'] === true,
     resolvePaths: options['pathResolution'] !== false,
     checkConsistency: options['consistency'] !== false,
     resolveEnvironment: options['envResolution'] !== false && !isNameList(options),

@@ -25,6 +25,8 @@ export type Phases = {
   readonly include: boolean;
   readonly extends: boolean;
   readonly normalize: boolean;
+  /** As part of that, name networks, volumes, configs and secrets after the project. */
+  readonly nameResources: boolean;
   readonly resolvePaths: boolean;
   readonly checkConsistency: boolean;
   /** Of these checks, those of two keys that Swarm ignores: `container_name`, and the names in `depends_on`. */
@@ -43,6 +45,7 @@ export const allPhases: Phases = {
   include: true,
   extends: true,
   normalize: true,
+  nameResources: true,
   resolvePaths: true,
   checkConsistency: true,
   checkComposeKeys: true,
