@@ -43,6 +43,7 @@ export async function runAttached(run: Attached): Promise<void> {
   const containers = containersOf(run, names);
   const end = new AbortController();
   const exits: { service: string; exitCode: number }[] = [];
+  const interrupted = Promise.withResolvers<void>();
   let interrupts = 0;
   let firstToEnd: number | null = null;
   let hasRun = false;
@@ -64,6 +65,7 @@ export async function runAttached(run: Attached): Promise<void> {
   });
   const unsubscribe = context.onInterrupt(() => {
     interrupts += 1;
+    interrupted.resolve();
     if (interrupts === 1) stops.stop(stopGraceMs, 'Gracefully Stopping... press Ctrl+C again to force');
     else stops.stop(0, '');
   });
@@ -113,9 +115,12 @@ export async function runAttached(run: Attached): Promise<void> {
     }
     // If everything is scaled to zero, no container ever exits.
     if (!hasRun) end.abort();
-    await following;
+    await Promise.race([following, interrupted.promise]);
     await stops.done();
+    // After Ctrl-C, the logs may still wait for a container that has never run.
+    await within(lastOutputMsMax, following);
   } finally {
+    end.abort();
     unsubscribe();
   }
   // A cancelled CI job must not pass, whatever the exit codes of the stopped services are.

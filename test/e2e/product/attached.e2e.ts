@@ -84,6 +84,16 @@ describe('which output is shown', () => {
     ).toEqual([...shown].sort());
     await down(cwd);
   });
+  test('Ctrl-C ends `up` of a service that has no containers', async () => {
+    const none = says('none').replace('image', 'scale: 0, depends_on: [one], image');
+    const cwd = world.project({ 'compose.yaml': `services: {one: ${says('one')}, none: ${none}}` });
+    const up = attach(['none'], cwd);
+    await expect.poll(() => states(cwd), { timeout: 20_000 }).toEqual(['one running 0']);
+    await eventually(up.err, (text) => text.includes('Started'), 20_000);
+    up.child.kill('SIGINT');
+    expect(await up.ended).toBe(130);
+    await down(cwd);
+  });
   test('--no-log-prefix prints only the lines, --timestamps adds their times', async () => {
     const cwd = world.project({ 'compose.yaml': `services: {one: ${says('bare', 'exit 0')}}` });
     expect((await world.ok(['compose', 'up', '--no-log-prefix'], { cwd })).stdout).toMatch(
