@@ -147,11 +147,13 @@ test.for([
   ).toEqual(logins);
 });
 
-const withAccount = (password, more = {}) => ({ DB_USER: 'web', KEY: password, ...more });
+const withAccount = (password, more = {}) => ({ DB_HOST: 'db', DB_USER: 'web', KEY: password, ...more });
 test.for([
   ['a variable of any name', withAccount, ['web:new:']],
   ['a list of keys', (password) => ({ DSN: `host=db user=web password=${password}` }), ['web:new:']],
   ['a variable beside a URL', (KEY) => ({ URL: 'pg://web@db/x', KEY }), ['web:new:']],
+  ['the same login at another host', (password) => withAccount(password, { DB_HOST: 'other' }), []],
+  ['the same login without a host', (KEY) => ({ MINIO_ROOT_USER: 'web', KEY }), []],
   ['a variable without a user', (KEY) => ({ KEY }), []],
   ['a copy of a password that stays', (password) => withAccount(password, { PASSWORD: 'old' }), []],
   [

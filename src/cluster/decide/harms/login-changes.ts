@@ -62,7 +62,9 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     });
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
+    // Another server may have the same login, so only the host says which one a client means.
     const ofClients = clients
+      .filter(({ texts }) => [service.name, nextName].some((host) => namesHost(texts, host)))
       .flatMap((one) => newLoginsOf(one, [service.name, nextName]))
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
     const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
