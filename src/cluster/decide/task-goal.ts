@@ -10,9 +10,12 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
 import type { Goal } from '../../model/progress.ts';
-import { awaitedRestartsMax } from '../restart.ts';
+import { awaitedRestartsMax, restartPolicyOf } from '../restart.ts';
 
 /* Judges one task against the goal of a command. goals.ts does that for whole services. */
+
+/** No command waits for a restart with such a delay. */
+const farMs = 60_000;
 
 export function hasReached(
   view: View,
@@ -25,6 +28,9 @@ export function hasReached(
   // A job is waited for until it has completed, and has started if its first containers have.
   if (goal === 'healthy' && isJob(service.spec)) return task.isDone;
   if (goal !== 'stopped' && isQueued(view, task)) return true;
+  // `service update` only waits for a crash. In Swarm, periodic work exits with 0, and restarts after a delay.
+  const isBetweenRuns = status.state === 'restarting' && status.exitCode === 0;
+  if (goal === 'healthy' && service.putMs !== undefined && isBetweenRuns) return true;
   switch (goal) {
     case 'created':
       return (
@@ -101,7 +107,10 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
         `restarted ${status.restarts} times`,
       ...seeLogs(task.containerName),
     };
-  if (hasEnded(task) && !task.isDone && status.exitCode !== 0)
+  const service = serviceOf(view, task);
+  const isRestartFar =
+    status.state === 'restarting' && (restartPolicyOf(service?.spec ?? {}).delayMs ?? 0) >= farMs;
+  if ((hasEnded(task) || isRestartFar) && !task.isDone && status.exitCode !== 0)
     return {
       code: 'CLUSTER_TASK_FAILED',
       message: `container ${task.containerName} exited (${status.exitCode ?? '?'})`,
@@ -113,7 +122,6 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       message: `container ${task.containerName} is unhealthy`,
       hint: healthHint(task.containerName),
     };
-  const service = serviceOf(view, task);
   const deafness =
     service !== undefined && isRunningAsDesired(task) ? reasonOfClosedPort(task, service) : null;
   if (deafness === null) return null;
