@@ -186,8 +186,9 @@ async function kill(
   const own = context.queries.taskOfContainer(id);
   const policy = context.queries.get('service', own?.serviceId ?? '')?.spec.deploy?.restart_policy;
   const task = getsSuccessor(context.queries, id) && policy?.condition !== 'none' ? own : null;
-  if (isUp(container) && number === sigkill) {
-    context.eventLog.expectKill(id);
+  // Between two crashes, there is no process to kill, but the restarts end.
+  if ((isUp(container) || own?.status.state === 'restarting') && number === sigkill) {
+    if (isUp(container)) context.eventLog.expectKill(id);
     if (task === null) return stop(context, { ...container, how: { graceMs: 0 } }, caller);
     await context.control.removeTask(task.id, { volumes: false, stopGraceMs: 0 });
     return waitForRemoval({

@@ -3,6 +3,7 @@ import { limitRefusal } from '../../agent/lowering.ts';
 import type { WantedImage } from '../../api/images.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
+import { replicasOf } from '../../cluster/decide/replicas.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import { pathsOf } from '../../model/data/mount-kinds.ts';
 import { builtImageId, furtherImagesOf } from '../../model/services/borrowed.ts';
@@ -50,11 +51,11 @@ export async function* preflight(
   options: CheckOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries, sharedDirs } = on;
-  // A standalone container only needs its ports when it starts.
+  // A standalone container only needs its ports when it starts, and a service when it has a container.
   const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
   const services = startedServices(deployment).map(([name, one]): Named => [
     name,
-    isOnlyCreated ? { ...one, ports: [] } : one,
+    isOnlyCreated || replicasOf(name, one, deployment.options) === 0 ? { ...one, ports: [] } : one,
   ]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;

@@ -2,6 +2,7 @@ import { listServices } from '../../api/services.ts';
 import { listProjects } from '../../api/projects.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { orNull } from '../application/or-null.ts';
 import { formatFlag, textList, wordOf } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { ApiClient, CliContext } from '../context.ts';
@@ -94,7 +95,7 @@ const configCommand = defineCommand('stack config', runConfig, (command) =>
 
 async function runConfig({ options }: Parsed, context: CliContext): Promise<void> {
   const flags = options['skipInterpolation'] === true ? ['--no-interpolate'] : [];
-  await runCompose([...filesOf(options['composeFile']), 'config', ...flags], context);
+  await runCompose([...filesOf(options['composeFile']), 'config', ...flags], context, {});
 }
 
 const lsCommand = defineCommand('stack ls', runLs, (command) =>
@@ -147,7 +148,12 @@ async function runRm({ args: names }: Parsed, context: CliContext): Promise<void
   await eachName(context, names, async (name) => {
     // To Compose, an empty name means the project of the directory.
     if (name === '') await existing(await context.daemon(), name);
-    await runCompose(['-p', name, 'down'], context, {});
+    const services = await (await context.daemon()).call(listServices, { project: name }).catch(orNull);
+    if (services?.some((one) => one.isAlone) === true)
+      await context.err.write(
+        `warning: ${name} is a service, and no stack, so it stays; to remove it: flotilla service rm ${name}\n`,
+      );
+    else await runCompose(['-p', name, 'down'], context, {});
   });
 }
 

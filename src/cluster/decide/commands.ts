@@ -5,6 +5,7 @@ import type { Change } from '../../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
 import {
+  allOf,
   get,
   networksOfProject,
   revisionsOfProject,
@@ -291,12 +292,28 @@ export function heldBack(
         end: 'it is kept',
       }))
     : [];
-  return [...networks, ...volumes]
+  const used = [...networks, ...volumes]
     .filter((one) => one.users !== '')
     .map(({ code, what, users, end }) => ({
       code,
       message: `${what} is still in use by ${users}: ${end}`,
     }));
+  const others = volumesMadeElsewhere(view, options).map(({ name }) => ({
+    code: 'CLUSTER_VOLUME_IN_USE' as const,
+    message:
+      `volume ${name} stays, because this application has not created it; ` +
+      `to remove it: flotilla volume rm ${name}`,
+  }));
+  return [...used, ...others];
+}
+
+/** The volumes that `down -v` asks to remove, but that belong to another application or to none. */
+function volumesMadeElsewhere(view: View, options: DownOptions): VolumeObject[] {
+  const own = volumesOfProject(view, options.projectName).map((one) => one.name);
+  const names = (options.removeVolumes ? (options.fileVolumes ?? []) : []).filter(
+    (one) => !own.includes(one),
+  );
+  return allOf(view, 'volume').filter((one) => one.desired === 'present' && names.includes(one.name));
 }
 
 /** Running services that `down` keeps because they are not in the file. */

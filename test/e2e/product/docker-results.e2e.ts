@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { useWorld } from './use-world.ts';
@@ -370,3 +371,79 @@ test('an error in an env file leads no command to another project', async () => 
     stderr: expect.stringContaining('continuing with project shop'),
   });
 }, 120_000);
+
+test('an alias of two services leads to the one that runs', async () => {
+  const aliased = 'networks: {default: {aliases: [site]}}';
+  const app = checkout('aliases', {
+    'compose.yaml': `services:
+  blue: {${server('blue')}, ${aliased}}
+  green: {${server('green')}, ${aliased}}
+  client: {${idle}}`,
+    'ask.sh': 'for i in 1 2 3 4; do wget -qO- http://site; done',
+  });
+  await app.ok('compose up -d');
+  await app.ok('compose cp ask.sh client:/ask.sh');
+  const answers = async () => (await app.run('compose exec -T client sh /ask.sh')).output;
+  await app.ok('compose stop blue');
+  await expect.poll(answers).toBe('green\n'.repeat(4));
+  await app.ok('compose up -d --scale green=0');
+  await expect.poll(answers).toBe('blue\n'.repeat(4));
+}, 120_000);
+
+test('the output of `stack config` gives each stack its own volumes, and leaves none behind', async () => {
+  const app = checkout('folder', {
+    'compose.yaml': `services: {db: {${idle}, volumes: ['data:/data']}}\nvolumes: {data: {}}`,
+  });
+  const deploy = async (config: string, name: string) => {
+    used.push(name);
+    const { stdout } = await world.ok(config.split(' '), {
+      cwd: app.cwd,
+      env: { COMPOSE_PROJECT_NAME: 'folder' },
+    });
+    app.write(stdout, 'merged.yaml');
+    await app.ok(`stack deploy -c merged.yaml ${name}`);
+    return app.ok(`inspect -f {{range.Mounts}}{{.Name}}{{end}} ${name}-db-1`);
+  };
+  expect(await deploy('stack config -c compose.yaml', 'prod')).toBe('prod_data');
+  expect(await deploy('stack config --skip-interpolation -c compose.yaml', 'staging')).toBe(
+    'staging_data',
+  );
+  // 0.7.0 printed the same as `compose config`.
+  expect(await deploy('compose config', 'former')).toBe('folder_data');
+  expect(await deploy('stack config -c compose.yaml', 'former')).toBe('folder_data');
+}, 120_000);
+
+test('`service update` of periodic work does not wait for its next run, and `stack rm` keeps it', async () => {
+  const app = checkout('tick', { '.env': '' });
+  await app.ok('service create --name tick --restart-delay 1h busybox true');
+  await app.ok('service update --env-add A=1 tick');
+  expect((await app.run('service update --args false tick')).code).toBe(1);
+  expect(await app.ok('stack rm tick')).toContain('flotilla service rm tick');
+  await app.ok('service rm tick');
+}, 60_000);
+
+test('a service without containers needs no port, and `down -v` names a volume that it keeps', async () => {
+  const app = checkout('local', {
+    'compose.yaml': `services:
+  web: {${idle}, ports: ['18479:80']}
+  db: {${idle}, volumes: ['data:/data']}
+volumes: {data: {}}`,
+  });
+  const own = createServer().listen(18479);
+  onTestFinished(() => void own.close());
+  await app.ok('run --rm -v local_data:/data busybox touch /data/row');
+  await app.ok('compose up -d --scale web=0');
+  const [, hint] = /to remove it: flotilla (.*)/.exec(await app.ok('compose down -v')) ?? [];
+  expect(await app.ok(hint)).toBe('local_data');
+}, 60_000);
+
+test('`kill` ends the restarts of a container that keeps crashing', async () => {
+  const app = checkout('loop', {
+    'compose.yaml': `services: {web: {image: busybox, command: 'false', deploy: {restart_policy: {delay: 1h}}}}`,
+  });
+  await app.ok('compose up -d');
+  const state = () => app.ok('inspect -f {{.State.Status}} loop-web-1');
+  await expect.poll(state).toBe('restarting');
+  await app.ok('kill loop-web-1');
+  expect(await state()).toBe('exited');
+}, 60_000);
