@@ -306,7 +306,8 @@ export function* breakage(drawing: Drawing, version: number): Generator<Step, st
     for (const one of servicesOf(drawing))
       if (one !== name) yield `set ${one}.environment.VERSION ${version}`;
   const image = valueAt(drawing, name, 'image');
-  if (chance(random, 55)) yield `set ${name}.environment.VERSION ${how}`;
+  const isLate = drawing.kind === 'swarm' && valueAt(drawing, name, 'deploy.replicas') === 2;
+  if (chance(random, 55)) yield `set ${name}.environment.VERSION ${isLate ? 'slowcrash' : how}`;
   else if (isBuilt(drawing, name)) yield `write src/version ${pick(random, [how, 'unbuildable'])}`;
   else yield image === 'latest' ? `tag ${how}` : `set ${name}.image ${pick(random, [how, 'missing'])}`;
   return name;

@@ -299,10 +299,12 @@ function mayStayDown(
   const hasBrokenContainer = ours.after.containers.some(
     (one) => one.service === service && (one.state !== 'created' || one.isTask),
   );
+  // Of a stack's replicas, the first one shows a crash.
+  const isSingle = containersOf(ours.before, service).filter((one) => one.isTask).length < 2;
   return (
     hasBrokenContainer &&
     (deploy?.update_config !== undefined ||
-      healthcheck === undefined ||
+      (healthcheck === undefined && isSingle) ||
       volumes !== undefined ||
       volumes_from !== undefined)
   );
