@@ -11,6 +11,7 @@ import type { Deployment } from '../../model/deployment.ts';
 import { isDockersSocket, usualSockets } from '../../model/services/docker-socket.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
+import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isPullDue, pullPolicyOf } from '../../model/services/pull-policy.ts';
 import { existing } from '../../os/doctor-disk.ts';
 import { findProgram } from '../../os/machine.ts';
@@ -51,12 +52,12 @@ export async function* preflight(
   options: CheckOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries, sharedDirs } = on;
-  // A standalone container only needs its ports when it starts, and a service when it has a container.
+  // A standalone container only needs its ports when it starts.
   const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
-  const services = startedServices(deployment).map(([name, one]): Named => [
-    name,
-    isOnlyCreated || replicasOf(name, one, deployment.options) === 0 ? { ...one, ports: [] } : one,
-  ]);
+  // A service that is scaled to 0 needs nothing yet.
+  const services = startedServices(deployment)
+    .filter(([name, one]) => hasTriggers(one) || replicasOf(name, one, deployment.options) > 0)
+    .map(([name, one]): Named => [name, isOnlyCreated ? { ...one, ports: [] } : one]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
   const held = heldPorts(queries, deployment.project.name);
