@@ -1,5 +1,6 @@
 import { nanosToMs, parseDuration } from '../base/duration.ts';
 import type { Service } from '../model/project.ts';
+import type { TaskObject } from '../model/task-object.ts';
 import { isJob } from '../model/services/service-kinds.ts';
 
 /** What happens when a container's process exits by itself. */
@@ -36,6 +37,12 @@ const jitterShare = 0.1;
  * usual backoff, that takes 13 seconds.
  */
 export const awaitedRestartsMax = 7;
+
+/** The same for a container that has to become healthy. The restarts fill at least its `start_period`. */
+export function awaitedRestartsOf({ healthcheck }: Pick<Service, 'healthcheck'>): number {
+  const startMs = durationMs(healthcheck?.start_period) ?? 0;
+  return Math.max(awaitedRestartsMax, Math.ceil(Math.log2(1 + startMs / backoffFirstMs)));
+}
 
 /**
  * `deploy.restart_policy` takes precedence over `restart`, as in Compose. Without either, nothing is
@@ -130,4 +137,12 @@ function durationMs(text: string | undefined): number | null {
   if (text === undefined) return null;
   const nanos = parseDuration(text);
   return nanos.ok && nanos.value > 0n ? nanosToMs(nanos.value) : null;
+}
+
+/** Whether a container has exited, and its policy delays the restart so much that no command or update waits for it. */
+export function isRestartFar(
+  { status }: Pick<TaskObject, 'status'>,
+  spec: Pick<Service, 'restart' | 'deploy'>,
+): boolean {
+  return status.state === 'restarting' && (restartPolicyOf(spec).delayMs ?? 0) >= backoffMaxMs;
 }

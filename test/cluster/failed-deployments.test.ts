@@ -15,6 +15,7 @@ import { patch } from '../../src/cluster/decide/draft.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
+import { awaitedRestartsOf } from '../../src/cluster/restart.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { updatingOf } from '../../src/model/services/updating.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
@@ -515,6 +516,14 @@ test.for([
     web: service({ image: 'web', depends_on }),
   };
   expect([up(world, services), serving(world)]).toEqual([verdict, served]);
+});
+
+test.for([
+  [undefined, 7],
+  ['10s', 7],
+  ['2m', 11],
+])('with a start_period of %s, `up` waits for %d restarts of a dependency', ([start_period, count]) => {
+  expect(awaitedRestartsOf({ healthcheck: { start_period } })).toBe(count);
 });
 
 test('`start` is refused while another application has the port', () => {

@@ -1,4 +1,5 @@
 import { seeLogs } from '../../base/error-fact.ts';
+import { provenRunMs } from '../../model/services/update-policy.ts';
 import {
   isCurrent,
   isLeaving,
@@ -333,12 +334,6 @@ export function leftOnLostNodes(view: View, projectName: string): string[] {
         : [`node ${hostname} is down; when it is back, it removes ${text} of ${projectName}`];
     });
 }
-
-/**
- * How long a container without a health check has to run before `--wait` considers it ready. A wrong
- * configuration, a missing variable or a syntax error stops most programs earlier.
- */
-const provenRunMs = 2_000;
 
 /**
  * When `reached` can be trusted: the time at which the last container without a health check has run long

@@ -10,12 +10,9 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
 import type { Goal } from '../../model/progress.ts';
-import { awaitedRestartsMax, restartPolicyOf } from '../restart.ts';
+import { awaitedRestartsMax, isRestartFar } from '../restart.ts';
 
 /* Judges one task against the goal of a command. goals.ts does that for whole services. */
-
-/** No command waits for a restart with such a delay. */
-const farMs = 60_000;
 
 export function hasReached(
   view: View,
@@ -108,9 +105,11 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       ...seeLogs(task.containerName),
     };
   const service = serviceOf(view, task);
-  const isRestartFar =
-    status.state === 'restarting' && (restartPolicyOf(service?.spec ?? {}).delayMs ?? 0) >= farMs;
-  if ((hasEnded(task) || isRestartFar) && !task.isDone && status.exitCode !== 0)
+  if (
+    (hasEnded(task) || isRestartFar(task, service?.spec ?? {})) &&
+    !task.isDone &&
+    status.exitCode !== 0
+  )
     return {
       code: 'CLUSTER_TASK_FAILED',
       message: `container ${task.containerName} exited (${status.exitCode ?? '?'})`,

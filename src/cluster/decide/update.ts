@@ -14,7 +14,7 @@ import { isMovedForCrashes } from './failures.ts';
 import { isAlive } from '../state/node-use.ts';
 import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
-import { countToBegin, widensAtMs } from './updates/width.ts';
+import { countToBegin, goesOnAtMs, widensAtMs } from './updates/width.ts';
 import { presentVersion, versionOf } from './versions.ts';
 import type { View } from '../state/view.ts';
 import { hasMembers } from './members/own-data.ts';
@@ -306,7 +306,7 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
       )
     : {
         next: nextReplicas({ project, service }, state, { waiting, busy }),
-        wakeAtMs: widensAtMs(state),
+        wakeAtMs: earliest([goesOnAtMs(service, state), widensAtMs(state)], nowMs) ?? Infinity,
       };
   const turns = new Set([...begun, ...next].map((one) => one.slot));
   if (waiting.length > 0)

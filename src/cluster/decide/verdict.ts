@@ -11,7 +11,7 @@ import {
   wantedSlots,
   withoutStopped,
 } from './facts.ts';
-import { awaitedRestartsMax } from '../restart.ts';
+import { awaitedRestartsOf } from '../restart.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -311,7 +311,8 @@ function completed(task: TaskObject, serviceName: string): Verdict {
 
 function healthy(service: ServiceObject, task: TaskObject): Verdict {
   const name = task.containerName;
-  const keepsExiting = task.status.state === 'restarting' && task.status.restarts >= awaitedRestartsMax;
+  const keepsExiting =
+    task.status.state === 'restarting' && task.status.restarts >= awaitedRestartsOf(service.spec);
   if (hasEnded(task) || keepsExiting)
     return {
       kind: 'failed',

@@ -25,6 +25,12 @@ export type UpdatePolicy = {
 /** An update that widens never replaces more containers at a time. */
 export const updateWidthMax = 32;
 
+/**
+ * How long a container without a health check has to run before it is trusted. A wrong
+ * configuration, a missing variable or a syntax error stops most programs earlier.
+ */
+export const provenRunMs = 2_000;
+
 const monitorDefaultMs = 5_000;
 /** Long enough for the restarts below. */
 const crashWatchDefaultMs = 30_000;

@@ -447,3 +447,18 @@ test('`kill` ends the restarts of a container that keeps crashing', async () => 
   await app.ok('kill loop-web-1');
   expect(await state()).toBe('exited');
 }, 60_000);
+
+test('a version that crashes after a second replaces only one replica of a stack', async () => {
+  const file = (command: string) =>
+    `services: {web: {image: busybox, stop_signal: KILL, command: sh -c '${command}', deploy: {replicas: 3}}}`;
+  const app = checkout('late', { 'compose.yaml': file('exec sleep 1d') });
+  await app.ok('stack deploy -c compose.yaml late');
+  const ids = () => Promise.all([1, 2, 3].map((slot) => idOf(`late-web-${slot}`)));
+  const before = await ids();
+  app.write(file('sleep 1; exit 3'));
+  expect(await app.run('stack deploy -c compose.yaml late')).toEqual({
+    code: 1,
+    output: expect.stringContaining('keeps exiting (3)'),
+  });
+  expect((await ids()).filter((one) => before.includes(one))).toHaveLength(2);
+}, 120_000);

@@ -1,5 +1,6 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
+import { isRestartFar } from '../../restart.ts';
 import { hasHealthcheck } from '../update-config.ts';
 
 /**
@@ -7,7 +8,7 @@ import { hasHealthcheck } from '../update-config.ts';
  */
 export function isReady(task: TaskObject, service: ServiceObject): boolean {
   const { status } = task;
-  if (task.isDone) return true;
+  if (task.isDone || (isRestartFar(task, service.spec) && status.exitCode === 0)) return true;
   if (task.desired !== 'running' || status.desired !== 'running' || status.state !== 'running')
     return false;
   if (status.closedPort !== undefined) return false;

@@ -8,6 +8,7 @@ import type {
 } from '../../../model/service-update.ts';
 import { closedPortFix } from '../../../model/ingress/closed-port.ts';
 import { listenMsMax, type TaskObject } from '../../../model/task-object.ts';
+import { isRestartFar } from '../../restart.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { get } from '../../state/view.ts';
 import type { ProjectGraph } from '../facts.ts';
@@ -65,6 +66,7 @@ export function reasonOfFailure(task: TaskObject, service: ServiceObject, watch:
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
   if (status.desired !== 'running' || task.desired !== 'running') return null;
   if (hasEnded(task) && !task.isDone) return `exited (${code})`;
+  if (isRestartFar(task, service.spec) && code !== 0) return `exited (${code})`;
   // Its node holds this restart back, so that the data stays as it is.
   const isHeld = status.state === 'restarting' && status.isDataUntouched === true;
   if (status.restarts + Number(isHeld) >= policy.restartsMax) return `keeps exiting (${code})`;

@@ -1,6 +1,11 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { ServiceUpdate } from '../../../model/service-update.ts';
-import { type UpdatePolicy, updateWidthMax } from '../../../model/services/update-policy.ts';
+import { isOfStack } from '../../../model/services/service-kinds.ts';
+import {
+  provenRunMs,
+  type UpdatePolicy,
+  updateWidthMax,
+} from '../../../model/services/update-policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import type { ProjectGraph } from '../facts.ts';
@@ -35,6 +40,7 @@ export function countToBegin(
   { waiting, busyCount }: { readonly waiting: readonly Slot[]; readonly busyCount: number },
 ): number {
   const { update, policy, begun, nowMs } = progress;
+  if (goesOnAtMs(service, progress) > nowMs) return 0;
   const usualCount = Math.max(0, policy.parallelism - busyCount);
   if (widensAtMs(progress) > nowMs) return usualCount;
   const isRollback = update.state === 'rollback_started';
@@ -50,6 +56,21 @@ export function countToBegin(
     doubledOn.push(successor?.nodeId);
   }
   return candidates.length;
+}
+
+/**
+ * When the second container of a stack's service may be replaced. Without a health check, the first one has to run for
+ * a moment, or a version that crashes after a second would replace them all. Swarm's steps take that long anyway.
+ */
+export function goesOnAtMs(service: ServiceObject, { update, policy, begun }: Progress): number {
+  const [first, second] = begun.flatMap((one) => one.successor ?? []);
+  const readyMs = first?.rollout?.readyMs;
+  const isChecked = first?.status.health !== 'none' || policy.parallelism !== 1;
+  if (!isOfStack(service.spec) || update.state !== 'updating' || isChecked) return 0;
+  if (first === undefined || second !== undefined || readyMs == null) return 0;
+  // If its crashes don't fail the update in this time, they never will.
+  const hasCrashed = first.lastFailure !== undefined;
+  return readyMs + (hasCrashed ? Math.max(policy.monitorMs, policy.crashWatchMs) : provenRunMs);
 }
 
 /** Without `update_config`, the time of `monitor` is 0, but a version may fail with its first requests. */
