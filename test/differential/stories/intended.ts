@@ -235,9 +235,13 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'If a published port has two targets, the last one applies.',
-    explains: (_, { step, docker, ours }) =>
+    explains: (_, { step, docker, ours, workspace }) =>
       docker.code !== 0 &&
       (ours.stderr.includes('again with another target') ||
+        // `run` is silent about the files of its dependencies.
+        (verbOf(step) === 'compose run' &&
+          docker.stderr.includes('port is already allocated') &&
+          JSON.stringify(checkoutOf(workspace).override).includes(':81')) ||
         (step.includes('--publish-add') && docker.stderr.includes('duplicate published ports'))),
   },
   {
