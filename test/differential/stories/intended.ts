@@ -432,6 +432,14 @@ export const intended: readonly Intended[] = [
       earlier.some((one) => /scale |replicas/.test(one)),
   },
   {
+    quote: 'A new version of a migration stops no dependent.',
+    explains: ({ aspect, docker, ours, service }, turn) =>
+      aspect === 'identity' &&
+      docker.includes('started again') &&
+      ours.includes('kept') &&
+      definitionOf(turn, service).depends_on?.init?.restart === true,
+  },
+  {
     quote: 'Stopped dependents stay stopped.',
     explains: ({ service }, turn) =>
       turn.step.startsWith('write ') &&
