@@ -109,7 +109,7 @@ function variablesOf({ engine }: Machine, id: string): Record<string, string> {
 
 /** What the program of the real stories does. */
 function behaviourOf({ VERSION, IMAGE, JOB }: Record<string, string>): string {
-  if ([VERSION, IMAGE].includes('crash')) return 'crashes';
+  if (`${VERSION} ${IMAGE}`.includes('crash')) return 'crashes';
   if (JOB !== undefined) return 'finishes';
   return [VERSION, IMAGE].includes('sick') ? 'sickens' : 'serves';
 }

@@ -172,7 +172,10 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
       faults.push(...deploymentFaults(turn, service, after));
     if (
       verb === 'compose restart' &&
-      own.some((one) => one.pid !== 0 && before.containers.some(({ pid }) => pid === one.pid))
+      own.some(
+        (one) =>
+          one.pid !== 0 && before.containers.some(({ id, pid }) => id === one.id && pid === one.pid),
+      )
     )
       faults.push('it was not restarted');
     const isIdle = own.length > 0 && own.every((one) => one.state === 'created');
