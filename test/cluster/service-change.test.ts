@@ -96,6 +96,14 @@ describe('`service update`', () => {
     expect([rollback(), find(world, 'web').spec.image, rollback()]).toEqual([1, 'web:2', 3]);
   });
 
+  test('keeps a secret of the stack that it has added by its name', () => {
+    const world = deployed();
+    update(world, { ...find(world, 'web').spec, secrets: [{ source: 'shop_key', target: '/key' }] });
+    const { spec, specHash } = find(world, 'web');
+    update(world, spec);
+    expect([find(world, 'web').specHash, allOf(world.view, 'secret').length]).toEqual([specHash, 1]);
+  });
+
   test('replaces nothing if the definition is the same, unless it is forced', () => {
     const world = deployed();
     const tasks = (): string[] => allOf(world.view, 'task').map((one) => one.id);

@@ -199,7 +199,8 @@ function dataOf(
     return Object.fromEntries(
       keys.map((source) => {
         const known = get(view, kind, ids[source] ?? '');
-        const isOwn = known !== undefined && known.projectName !== null;
+        // `--secret-add` has found it by its name, and not by its key.
+        const isOwn = known !== undefined && known.projectName !== null && known.key === source;
         return [source, { name: known?.name ?? source, ...(isOwn ? {} : { external: true as const }) }];
       }),
     );
