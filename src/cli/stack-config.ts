@@ -3,13 +3,17 @@ import { listVolumes } from '../api/volumes.ts';
 import { isAppError } from '../base/app-error.ts';
 import { isRecord, type JsonRecord } from '../base/record.ts';
 import { scopedName } from '../model/services/names.ts';
-import type { ConfigContext } from './compose-config.ts';
+import type { CliContext } from './context.ts';
+
+type Context = Partial<Pick<CliContext, 'daemonIfRunning'>> & {
+  readonly err: { readonly write: (text: string) => void };
+};
 
 /**
  * Whether `stack config` has to name volumes and networks after the directory. Up to 0.7.0 it did, so a stack that
  * was deployed from its output has its data under these names. In: the model without generated names.
  */
-export async function keepsDirectoryNames(context: ConfigContext, model: JsonRecord): Promise<boolean> {
+export async function keepsDirectoryNames(context: Context, model: JsonRecord): Promise<boolean> {
   const projectName = String(model['name']);
   const names = [model['volumes'], model['networks']]
     .flatMap((all) => Object.entries(isRecord(all) ? all : {}))
@@ -27,7 +31,7 @@ export async function keepsDirectoryNames(context: ConfigContext, model: JsonRec
 
 type Resource = { readonly name: string; readonly projectName: string | null };
 
-async function resourcesOf({ daemonIfRunning }: ConfigContext): Promise<Resource[]> {
+async function resourcesOf({ daemonIfRunning }: Context): Promise<Resource[]> {
   try {
     const client = await daemonIfRunning?.();
     return client == null
