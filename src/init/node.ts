@@ -14,7 +14,7 @@ import {
   unknownProject,
 } from './recipe.ts';
 import { siteRecipe } from './static-site.ts';
-import { buildStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
+import { buildStep, digestStep, excludeFlags, volumeSteps, withVariables } from './steps.ts';
 import { fill, installLine, listOf } from './template.ts';
 import { releaseSuffix } from './base-tags.ts';
 
@@ -313,7 +313,9 @@ function buildStage(project: NodeProject, prune: string | null, options: RecipeO
     release: releaseSuffix('node', version, options),
     tool,
     path,
-    before,
+    // Without a build script, `postinstall` often builds.
+    before:
+      build === undefined && 'postinstall' in project.scripts ? `${before}\n${digestStep}` : before,
     withVariables,
     install,
     after: after.join('\n'),

@@ -18,11 +18,14 @@ export const withVariables: string =
   '--mount=type=secret,id=variables \\\n' +
   '    if [ -f /run/secrets/variables ]; then . /run/secrets/variables; fi; \\\n   ';
 
+export const digestStep: string =
+  '# Flotilla sets this argument, so that the next step runs again when a variable has changed.\n' +
+  'ARG VARIABLES_DIGEST';
+
 export function buildStep(line: string | undefined): string {
   if (line === undefined) return '';
   return [
-    '# Flotilla sets this argument, so that the next step runs again when a variable has changed.',
-    'ARG VARIABLES_DIGEST',
+    digestStep,
     `RUN ${withVariables} ${/^[\w ./:@&=-]+$/.test(line) ? line : `bash -c ${shellWord(line)}`}`,
   ].join('\n');
 }

@@ -25,6 +25,11 @@ const flask = { 'app.py': 'app = Flask(__name__)' };
 describe('the Dockerfile', () => {
   test.for([
     ['npm with a lock file', node({}, { 'package-lock.json': '' }), 'npm ci'],
+    [
+      'a build in `postinstall`',
+      node({ scripts: { start: 'node a', postinstall: 'b' } }),
+      /ARG VARIABLES_DIGEST\nRUN [^]*npm install/,
+    ],
     ['npm without one', node(), 'npm install --cache'],
     ['install scripts for npm 12', node(), 'dangerously-allow-all-scripts'],
     ['its own choice of scripts', node({ allowScripts: {} }), 'allow-remote=all\n'],

@@ -138,15 +138,27 @@ test('an ARG gets its variable, unless that is a secret or looks like one', () =
     { build, environment },
     { HIDDEN: { value: 'b', isSecret: true } },
   );
-  expect([args, withheld]).toEqual([{ SITE: 'a' }, ['API_TOKEN', 'HIDDEN', 'URL']]);
+  expect([args, withheld]).toEqual([
+    { SITE: 'a', VARIABLES_DIGEST: expect.any(String) },
+    ['API_TOKEN', 'HIDDEN', 'URL'],
+  ]);
 });
 
 test('a public variable reaches its ARG, whatever its name', () => {
   const service = { build: { 'x-variables': ['AUTH_HOST'] }, environment: { AUTH_HOST: 'a' } };
-  expect(buildVariablesOf(service, { AUTH_HOST: { value: 'a', isPublic: true } }).args).toEqual({
+  expect(buildVariablesOf(service, { AUTH_HOST: { value: 'a', isPublic: true } }).args).toMatchObject({
     AUTH_HOST: 'a',
   });
 });
+
+test.for([[true], [[]]])(
+  'with x-variables: %j, the digest of a build changes with a variable',
+  ([wanted]) => {
+    const digestOf = (API) =>
+      buildVariablesOf({ build: { 'x-variables': wanted }, environment: { API } }).args.VARIABLES_DIGEST;
+    expect(new Set(['one', 'two', 'one'].map(digestOf)).size).toBe(2);
+  },
+);
 
 test('any value reaches a generated build unchanged', () => {
   fc.assert(

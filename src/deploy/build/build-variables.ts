@@ -30,7 +30,8 @@ export function buildVariablesOf(
     });
   const script = all.map(([name, value]) => `export ${name}=${shellWord(value)}\n`).join('');
   const secrets = { variables: Buffer.from(script).toString('base64') };
-  if (wanted === 'all') return { args: { VARIABLES_DIGEST: sha256Hex(script) }, secrets, withheld: [] };
+  const digest = { VARIABLES_DIGEST: sha256Hex(script) };
+  if (wanted === 'all') return { args: digest, secrets, withheld: [] };
   const hidden = Object.values(stored).filter(
     (one) => one.isSecret === true && one.value.length >= secretCharsMin,
   );
@@ -42,7 +43,7 @@ export function buildVariablesOf(
     hidden.some((one) => value.includes(one.value));
   const named = all.filter(([name]) => wanted.includes(name) && build?.args?.[name] === undefined);
   return {
-    args: Object.fromEntries(named.filter((one) => !isSecret(one))),
+    args: { ...digest, ...Object.fromEntries(named.filter((one) => !isSecret(one))) },
     secrets,
     withheld: named.filter(isSecret).map(([name]) => name),
   };
