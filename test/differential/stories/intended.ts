@@ -440,6 +440,10 @@ export const intended: readonly Intended[] = [
       definitionOf(turn, service).depends_on?.init?.restart === true,
   },
   {
+    quote: 'A service that loses its last network is cut off',
+    explains: ({ aspect, docker, ours }) => aspect === 'networks' && docker === '' && ours === 'none',
+  },
+  {
     quote: 'Stopped dependents stay stopped.',
     explains: ({ service }, turn) =>
       turn.step.startsWith('write ') &&
