@@ -26,6 +26,7 @@ import {
   uploadRecords,
 } from './records.ts';
 import { generateKey } from './remote.ts';
+import { runningChoices } from './running-choices.ts';
 import { statusTargetOf } from './statuses/git-hosts.ts';
 import { newWebhookSecret } from './webhooks.ts';
 import { editAppOptions } from '../revisions/app-options.ts';
@@ -93,7 +94,8 @@ export async function putSource(
     if (isUpdate) found(present, project);
     else checkNew(project, present !== null, queries.records(sourceRecords).length);
     // A new repository goes on with the settings that `flotilla deploy` was given.
-    const chosen = isUpdate ? undefined : table.get(uploadRecords, project)?.settings;
+    const running = body.options?.dir === undefined ? runningChoices(queries, project) : {};
+    const chosen = isUpdate ? {} : { ...running, ...table.get(uploadRecords, project)?.settings };
     const source = {
       ...changed(present, { ...chosen, ...added }),
       id: present?.id ?? id,

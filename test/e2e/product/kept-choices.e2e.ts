@@ -38,7 +38,7 @@ const fileOf = (services: object) => JSON.stringify({ services });
 const who = async (app: string) =>
   /WHO=(.*)/.exec(await type('.', `compose -p ${app} exec -T web env`))[1];
 
-test('after `git rm`, and after a restore, `deploy` has the same files and leaves the test out', async () => {
+test('after `git rm`, and after a restore, `deploy` and `git add` have the same files, and leave the test out', async () => {
   const { url, push } = await server.repository('shop');
   await push({
     'compose.yaml': fileOf({ web: idle('laptop'), test: { image: 'busybox', command: 'true' } }),
@@ -53,6 +53,10 @@ test('after `git rm`, and after a restore, `deploy` has the same files and leave
     expect(await who('shop')).toBe('live');
     expect(await type('.', 'ps -a')).not.toContain('shop-test');
   }
+  const again = [`git add shop ${url} --poll 0`, 'git logs --follow shop'];
+  for (const line of ['app rm --force -p shop', 'backup restore -p shop', ...again])
+    await type('shop', line);
+  expect(await who('shop')).toBe('live');
 }, 240_000);
 
 test('a restored application keeps its files with the same --dir, and asks for a file when one is gone', async () => {
@@ -106,4 +110,6 @@ test("a generated application only changes to a subdirectory's compose file that
     await type('site', 'deploy -p site');
     expect(await who('site')).toBe(expected);
   }
+  await push({ 'other.env': 'COMPOSE_PROJECT_NAME=staging' });
+  expect(await type('site', 'deploy --env-file other.env')).toContain("file's values in site");
 });

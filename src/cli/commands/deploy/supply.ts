@@ -57,7 +57,14 @@ export async function storeEnvFiles(
   project: string,
   paths: readonly string[],
 ): Promise<void> {
-  const all = Object.entries(readDotenvFiles(paths, context));
+  const variables = readDotenvFiles(paths, context);
+  const { COMPOSE_PROJECT_NAME: named = project } = variables;
+  if (named !== project && context.application?.isGiven !== true)
+    await context.err.write(
+      `warning: --env-file has COMPOSE_PROJECT_NAME=${plainLine(named)}, ` +
+        `but this command stores the file's values in ${project}, and deploys that; -p chooses another\n`,
+    );
+  const all = Object.entries(variables);
   await store(context, project, await reportReplaced(context, { project, keepsExisting: false }, all));
 }
 
