@@ -57,6 +57,9 @@ test('after `git rm`, and after a restore, `deploy` and `git add` have the same 
   for (const line of ['app rm --force -p shop', 'backup restore -p shop', ...again])
     await type('shop', line);
   expect(await who('shop')).toBe('live');
+  // An empty name returns to the usual file.
+  for (const line of ['git update shop --file ', 'git logs --follow shop']) await type('shop', line);
+  expect(await who('shop')).toBe('laptop');
 }, 240_000);
 
 test('a restored application keeps its files with the same --dir, and asks for a file when one is gone', async () => {

@@ -134,7 +134,7 @@ async function settingsOf(
     url,
     branch: branchOf(text('branch'), project),
     tags: text('tags'),
-    files: list('file'),
+    files: list('file')?.filter((one) => one !== ''),
     profiles: list('profile')?.filter((one) => one !== ''),
     testService: text('test'),
     testHasEgress: flag('testEgress'),
