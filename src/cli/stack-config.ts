@@ -3,11 +3,7 @@ import { listVolumes } from '../api/volumes.ts';
 import { isAppError } from '../base/app-error.ts';
 import { isRecord, type JsonRecord } from '../base/record.ts';
 import { scopedName } from '../model/services/names.ts';
-import type { CliContext } from './context.ts';
-
-type Context = Partial<Pick<CliContext, 'daemonIfRunning'>> & {
-  readonly err: { readonly write: (text: string) => void };
-};
+import type { Context } from './stored-source.ts';
 
 /**
  * Whether `stack config` has to name volumes and networks after the directory. Up to 0.7.0 it did, so a stack that
@@ -18,7 +14,9 @@ export async function keepsDirectoryNames(context: Context, model: JsonRecord): 
   const names = [model['volumes'], model['networks']]
     .flatMap((all) => Object.entries(isRecord(all) ? all : {}))
     .flatMap(([key, one]) => (isRecord(one) && 'name' in one ? [] : scopedName(projectName, key)));
-  const used = (await resourcesOf(context)).find(
+  const resources = await resourcesOf(context);
+  if (resources === null) return true;
+  const used = resources.find(
     (one) => names.includes(one.name) && (one.projectName ?? projectName) !== projectName,
   );
   if (used === undefined) return false;
@@ -31,7 +29,8 @@ export async function keepsDirectoryNames(context: Context, model: JsonRecord): 
 
 type Resource = { readonly name: string; readonly projectName: string | null };
 
-async function resourcesOf({ daemonIfRunning }: Context): Promise<Resource[]> {
+/** null: the server doesn't answer. */
+async function resourcesOf({ daemonIfRunning }: Context): Promise<Resource[] | null> {
   try {
     const client = await daemonIfRunning?.();
     return client == null
@@ -39,7 +38,7 @@ async function resourcesOf({ daemonIfRunning }: Context): Promise<Resource[]> {
       : (await Promise.all([client.call(listVolumes, {}), client.call(listNetworks, {})])).flat();
   } catch (error) {
     // A user who may not open the socket has no stacks there.
-    if (isAppError(error, 'WIRE_DENIED')) return [];
+    if (isAppError(error)) return error.code === 'WIRE_DENIED' ? [] : null;
     throw error;
   }
 }

@@ -3,7 +3,7 @@ import type { ProjectSource } from '../deploy/load-project.ts';
 import { openSource } from '../deploy/revisions/open-source.ts';
 import type { CliContext } from './context.ts';
 
-type Context = Partial<Pick<CliContext, 'daemonIfRunning'>> & {
+export type Context = Partial<Pick<CliContext, 'daemonIfRunning'>> & {
   readonly env: CliContext['env'];
   readonly err: { readonly write: (text: string) => void };
 };

@@ -382,7 +382,7 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly beforeChange?: FormerVersion;
   /** Its last change was `service rollback`. */
   readonly isRolledBackByHand?: boolean;
-  /** The dependency whose update or run has failed while this service waited for it. See held-dependents.ts. */
+  /** The dependency that has failed while this service waited for it. See held-dependents.ts. */
   readonly failedDependency?: string | null;
   /** Slots whose containers keep an earlier version while `specHash` is the current one: `up --no-recreate`. */
   readonly spared?: {

@@ -526,6 +526,28 @@ test.for([
   expect(awaitedRestartsOf({ healthcheck: { start_period } })).toBe(count);
 });
 
+test('a dependency that was unwell for a while holds no new replica of a running service', () => {
+  const db = service({ image: 'db', ...check });
+  const world = worldWith({ db: { health: 'healthy' } });
+  up(world, { db, web: service({ image: 'web', depends_on: dependsOn({ db: 'service_healthy' }) }) });
+  update(world, 'db', { ...db, environment: { A: '1' } });
+  world.behaviours.db = { health: 'unhealthy' };
+  world.settle(500);
+  expect(scale(world, { web: 2 })).toBe('failed');
+  world.behaviours.db = { health: 'healthy' };
+  world.settle(500);
+  expect(serving(world)).toBe('db web web');
+});
+
+test('a server that exits with 0 replaces no healthy container, whatever its restart delay', () => {
+  const deploy = { replicas: 2, resources: {}, placement: {}, restart_policy: { delay: '60s' } };
+  const web = (image) => ({ web: service({ image, deploy, ...check }) });
+  const world = worldWith({ 'web:1': { health: 'healthy' }, 'web:2': { exits: 0, health: 'starting' } });
+  up(world, web('web:1'));
+  up(world, web('web:2'));
+  expect(serving(world)).toBe('web:1 web:1');
+});
+
 test('`start` is refused while another application has the port', () => {
   const web = (image) => ({
     web: service({ image, ...networks, ports: [{ target: 80, published: '81' }] }),

@@ -298,7 +298,7 @@ export function heldBack(
       code,
       message: `${what} is still in use by ${users}: ${end}`,
     }));
-  const others = volumesMadeElsewhere(view, options).map(({ name }) => ({
+  const others = volumesMadeByHand(view, options).map(({ name }) => ({
     code: 'CLUSTER_VOLUME_IN_USE' as const,
     message:
       `volume ${name} stays, because this application has not created it; ` +
@@ -307,13 +307,12 @@ export function heldBack(
   return [...used, ...others];
 }
 
-/** The volumes that `down -v` asks to remove, but that belong to another application or to none. */
-function volumesMadeElsewhere(view: View, options: DownOptions): VolumeObject[] {
-  const own = volumesOfProject(view, options.projectName).map((one) => one.name);
-  const names = (options.removeVolumes ? (options.fileVolumes ?? []) : []).filter(
-    (one) => !own.includes(one),
+/** The volumes that `down -v` asks to remove, but that belong to no application. */
+function volumesMadeByHand(view: View, { removeVolumes, fileVolumes }: DownOptions): VolumeObject[] {
+  return (removeVolumes ? allOf(view, 'volume') : []).filter(
+    (one) =>
+      one.projectName === null && one.desired === 'present' && fileVolumes?.includes(one.name) === true,
   );
-  return allOf(view, 'volume').filter((one) => one.desired === 'present' && names.includes(one.name));
 }
 
 /** Running services that `down` keeps because they are not in the file. */

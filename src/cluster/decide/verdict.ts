@@ -11,7 +11,7 @@ import {
   wantedSlots,
   withoutStopped,
 } from './facts.ts';
-import { awaitedRestartsOf } from '../restart.ts';
+import { awaitedRestartsOf, isRestartFar } from '../restart.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -66,7 +66,6 @@ export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Ve
   if (name == null) return holds;
   const dependency = project.services.get(name);
   const isOneOff = service.spec.depends_on?.[name]?.condition === 'service_completed_successfully';
-  const hasRun = (project.tasks.get(service.name) ?? []).some((task) => task.status.startedMs !== null);
   const isUnmended =
     dependency?.desired !== 'running' ||
     hasFailure(dependency) ||
@@ -75,7 +74,7 @@ export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Ve
     dependency.isRolledBackByHand === true ||
     // `service update` changes the former version, to which a failed update has returned. That is good enough
     // for a service that has never run.
-    (dependency.putMs !== undefined && !isOneOff && hasRun);
+    (dependency.putMs !== undefined && !isOneOff && hasRun(project, service));
   if (isUnmended)
     return {
       kind: 'failed',
@@ -84,6 +83,10 @@ export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Ve
     };
   const isUpdating = presentUpdate(dependency)?.endedMs === null;
   return isUpdating ? { kind: 'waits', reason: `waits until ${name} is replaced` } : holds;
+}
+
+export function hasRun(project: ProjectGraph, { name }: ServiceObject): boolean {
+  return (project.tasks.get(name) ?? []).some((task) => task.status.startedMs !== null);
 }
 
 /**
@@ -313,7 +316,7 @@ function healthy(service: ServiceObject, task: TaskObject): Verdict {
   const name = task.containerName;
   const keepsExiting =
     task.status.state === 'restarting' && task.status.restarts >= awaitedRestartsOf(service.spec);
-  if (hasEnded(task) || keepsExiting)
+  if (hasEnded(task) || keepsExiting || isRestartFar(task, service.spec))
     return {
       kind: 'failed',
       reason: `container ${name} ${keepsExiting ? 'keeps exiting' : 'exited'} (${task.status.exitCode ?? '?'})`,

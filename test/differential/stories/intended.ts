@@ -136,7 +136,8 @@ export const intended: readonly Intended[] = [
       aspect === 'volumes' &&
       ours.length > docker.length &&
       (turn.ours.stderr.includes('this application has not created it') ||
-        (/down -v \w/.test(turn.step) && hasEdited(turn, /^cd other|^volume create/))),
+        (turn.step.includes('down -v') && hasEdited(turn, /^cd other/)) ||
+        (/down -v \w/.test(turn.step) && hasEdited(turn, /^volume create/))),
   },
   {
     quote: 'A running service is updated, after its migration.',

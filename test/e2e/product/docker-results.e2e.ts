@@ -425,11 +425,11 @@ test('`service update` of periodic work does not wait for its next run, and `sta
 test('a service without containers needs no port, and `down -v` names a volume that it keeps', async () => {
   const app = checkout('local', {
     'compose.yaml': `services:
-  web: {${idle}, ports: ['18479:80']}
+  web: {${idle}, ports: ['18499:80']}
   db: {${idle}, volumes: ['data:/data']}
 volumes: {data: {}}`,
   });
-  const own = createServer().listen(18479);
+  const own = createServer().listen(18499);
   onTestFinished(() => void own.close());
   await app.ok('run --rm -v local_data:/data busybox touch /data/row');
   await app.ok('compose up -d --scale web=0');

@@ -58,7 +58,7 @@ export async function storeEnvFiles(
   paths: readonly string[],
 ): Promise<void> {
   const variables = readDotenvFiles(paths, context);
-  const { COMPOSE_PROJECT_NAME: named = project } = variables;
+  const named = variables['COMPOSE_PROJECT_NAME'] || project;
   if (named !== project && context.application?.isGiven !== true)
     await context.err.write(
       `warning: --env-file has COMPOSE_PROJECT_NAME=${plainLine(named)}, ` +

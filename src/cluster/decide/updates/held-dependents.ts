@@ -5,7 +5,7 @@ import { get } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import type { ServiceContext } from '../slots.ts';
 import { hasFailure } from '../update.ts';
-import { verdictOfEdge, verdictOfHold } from '../verdict.ts';
+import { hasRun, verdictOfEdge, verdictOfHold } from '../verdict.ts';
 import { isServedFormer, restartOf } from './restarts.ts';
 
 /**
@@ -29,8 +29,13 @@ export function holdDependents(
       const isMended = verdicts.every((one) => one.kind === 'holds');
       return isMended && !isFailing ? patch<'service'>(dependent, { failedDependency: null }) : [];
     }
+    // A dependency that is only unwell for a while must not hold a service that has run.
+    const isLasting =
+      edge.condition === 'service_completed_successfully' || service.failedDependency != null;
     const hasFailed =
-      dependent.failedDependency == null && verdictOfEdge(project, edge).kind === 'failed';
+      (isLasting || !hasRun(project, dependent)) &&
+      dependent.failedDependency == null &&
+      verdictOfEdge(project, edge).kind === 'failed';
     if (isAtomic || !(isFailing || hasFailed) || dependent.ignoredDependencies?.includes(service.name))
       return [];
     const tasks = project.tasks.get(edge.from) ?? [];

@@ -1,3 +1,4 @@
+import { isRouted } from '../../../model/ingress/routes.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isRestartFar } from '../../restart.ts';
@@ -8,7 +9,10 @@ import { hasHealthcheck } from '../update-config.ts';
  */
 export function isReady(task: TaskObject, service: ServiceObject): boolean {
   const { status } = task;
-  if (task.isDone || (isRestartFar(task, service.spec) && status.exitCode === 0)) return true;
+  if (task.isDone) return true;
+  // Periodic work may end before it was seen running.
+  const isServer = hasHealthcheck(service.spec, status.image) || isRouted(service);
+  if (isRestartFar(task, service.spec) && status.exitCode === 0 && !isServer) return true;
   if (task.desired !== 'running' || status.desired !== 'running' || status.state !== 'running')
     return false;
   if (status.closedPort !== undefined) return false;
