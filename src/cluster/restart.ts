@@ -139,7 +139,7 @@ function durationMs(text: string | undefined): number | null {
   return nanos.ok && nanos.value > 0n ? nanosToMs(nanos.value) : null;
 }
 
-/** Whether a container has exited, and its policy delays the restart so much that no command or update waits for it. */
+/** Whether a container has exited, and its policy delays the restart by a minute or more. */
 export function isRestartFar(
   { status }: Pick<TaskObject, 'status'>,
   spec: Pick<Service, 'restart' | 'deploy'>,

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { firstOf } from '../base/units.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Log } from '../base/log.ts';
 import { sha256Hex } from '../base/sha256.ts';
@@ -27,7 +28,6 @@ type Saving = {
   readonly digest?: string | undefined;
 };
 
-const droppedNamesMax = 5;
 /** Larger copies are not compared with earlier ones. */
 const compared = { filesMax: 20, maxBytes: 64 * 1024 };
 
@@ -103,8 +103,7 @@ async function withRoom({ volumes, paths, info }: Engine, saving: Saving, log: L
   const [names = [], removed = []] = [room.dropped, room.removed].map((all) =>
     all.map((one) => one.name),
   );
-  const more = names.length > droppedNamesMax ? ` and ${names.length - droppedNamesMax} more` : '';
-  const dropped = names.slice(0, droppedNamesMax).join(', ') + more;
+  const dropped = firstOf(names);
   if (names.length + removed.length > 0)
     log.warn('engine.unknown-files-give-way', {
       container: container.name,

@@ -14,6 +14,7 @@ import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
+import { isReady } from '../../src/cluster/decide/updates/readiness.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { awaitedRestartsOf } from '../../src/cluster/restart.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
@@ -539,14 +540,18 @@ test('a dependency that was unwell for a while holds no new replica of a running
   expect(serving(world)).toBe('db web web');
 });
 
-test('a server that exits with 0 replaces no healthy container, whatever its restart delay', () => {
-  const deploy = { replicas: 2, resources: {}, placement: {}, restart_policy: { delay: '60s' } };
-  const web = (image) => ({ web: service({ image, deploy, ...check }) });
-  const world = worldWith({ 'web:1': { health: 'healthy' }, 'web:2': { exits: 0, health: 'starting' } });
-  up(world, web('web:1'));
-  up(world, web('web:2'));
-  expect(serving(world)).toBe('web:1 web:1');
-});
+test.for([
+  [{}, true],
+  [check, false],
+  [{ 'x-ingress': [{ host: 'shop.test', port: 80 }] }, false],
+])(
+  'after exit code 0 and before a late restart, a container with %j is ready: %s',
+  ([keys, expected]) => {
+    const spec = service({ ...keys, deploy: { restart_policy: { delay: '60s' } } });
+    const task = { desired: 'running', status: { state: 'restarting', exitCode: 0 } };
+    expect(isReady(task, { spec })).toBe(expected);
+  },
+);
 
 test('`start` is refused while another application has the port', () => {
   const web = (image) => ({

@@ -151,7 +151,7 @@ async function runRm({ args: names }: Parsed, context: CliContext): Promise<void
     const services = await (await context.daemon()).call(listServices, { project: name }).catch(orNull);
     if (services?.some((one) => one.isAlone) === true)
       await context.err.write(
-        `warning: ${name} is a service, and no stack, so it stays; to remove it: flotilla service rm ${name}\n`,
+        `warning: ${name} is a service, not a stack, so it stays; to remove it: flotilla service rm ${name}\n`,
       );
     else await runCompose(['-p', name, 'down'], context, {});
   });

@@ -85,7 +85,7 @@ export function decideStart(
 ): { readonly changes: readonly Change[]; readonly services: readonly string[] } {
   const services = servicesToStart(view, options);
   checkStart(view, services, options);
-  // Nothing waits for the successors that a failed deployment has left, nor for a dependency outside the file.
+  // Don't wait for a service that a failed deployment holds, or for a dependency outside the file.
   const free = services.filter((one) => !isUpdateHeld(one)).map((one) => one.name);
   const all = servicesToStart(view, { ...options, fileServices: null, services: free });
   const isWhole = free.length === services.length && all.every((one) => free.includes(one.name));
@@ -153,7 +153,7 @@ export type DownOptions = StopOptions &
     /** Also removes volumes: anonymous ones, and those in `fileVolumes`. */
     readonly removeVolumes: boolean;
     /**
-     * As above. Services that are not in the file are orphans, and are kept unless requested otherwise. null:
+     * Services that are not in the file are orphans, and are kept unless requested otherwise. null:
      * there are no orphans.
      */
     readonly fileServices: readonly string[] | null;

@@ -199,7 +199,7 @@ function dataOf(
     return Object.fromEntries(
       keys.map((source) => {
         const known = get(view, kind, ids[source] ?? '');
-        // `--secret-add` has found it by its name, and not by its key.
+        // A secret from `--secret-add` is referred to by its name, so it counts as external.
         const isOwn = known !== undefined && known.projectName !== null && known.key === source;
         return [source, { name: known?.name ?? source, ...(isOwn ? {} : { external: true as const }) }];
       }),

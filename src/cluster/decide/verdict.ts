@@ -72,8 +72,8 @@ export function verdictOfHold(project: ProjectGraph, service: ServiceObject): Ve
     dependency.replicas === 0 ||
     (project.tasks.get(name) ?? []).every(isLeaving) ||
     dependency.isRolledBackByHand === true ||
-    // `service update` changes the former version, to which a failed update has returned. That is good enough
-    // for a service that has never run.
+    // `service update` edits the version that a failed update has returned to, and not the one that is awaited.
+    // A service that has never run accepts any version.
     (dependency.putMs !== undefined && !isOneOff && hasRun(project, service));
   if (isUnmended)
     return {

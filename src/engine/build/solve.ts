@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError, nullIfRefused } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
 import {
   type BuildPlan,
@@ -112,11 +112,8 @@ export class Solver {
   /** The chain with the key of a step that the cache has, which keeps it from now on; otherwise null. */
   async #afterCached(step: PlannedStep, chain: Chain): Promise<Chain | null> {
     if (isDownloading(step)) return null;
-    const prepared = await this.#prepare(step, chain, 0).catch((error: unknown) => {
-      // If this is more than a lack of files, the step itself reports it.
-      if (!isAppError(error)) throw error;
-      return null;
-    });
+    // If this fails for more than a lack of files, the step itself reports it.
+    const prepared = await this.#prepare(step, chain, 0).catch(nullIfRefused);
     if (prepared === null || this.#options.store.find(prepared.key) === null) return null;
     this.#cachedKeys.set(step, prepared.key);
     return { ...chain, key: prepared.key };

@@ -1,4 +1,4 @@
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError, nullIfRefused } from '../../base/app-error.ts';
 import { familiarName } from '../../base/image-reference.ts';
 import type { ImageReference } from '../../base/image-reference.ts';
 import { readPieces } from '../../os/files.ts';
@@ -162,10 +162,7 @@ async function beginUpload(
     headers: { 'content-length': '0' },
     mountFrom,
     signal,
-  }).catch((error: unknown) => {
-    if (!isAppError(error)) throw error;
-    return null;
-  });
+  }).catch(nullIfRefused);
   response?.body.resume();
   if (response?.status === 201) return 'mounted';
   if (response?.status === 202) return locationOf(destination, response);

@@ -350,11 +350,12 @@ export const intended: readonly Intended[] = [
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: (_, { step, docker, ours }) =>
       ours.code === 0 &&
-      (/is missing dependency|a conflicting target|: disabled|already attached|mode change|replicas can only be used|network with name \w+ already|has incorrect label/.test(
+      (/is missing dependency|a conflicting target|: disabled|already attached|mode change|network with name \w+ already|has incorrect label/.test(
         docker.stderr,
       ) ||
         (/^compose (?:start|stop|restart|kill|rm|(?:un)?pause)$/.test(verbOf(step)) &&
           docker.stderr.includes('no such service')) ||
+        docker.stderr.includes('replicas can only be used') ||
         (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),

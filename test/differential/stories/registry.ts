@@ -13,7 +13,9 @@ export const repository = `127.0.0.1:${registryPort}/app`;
 /** What each container runs. It crashes or stays unhealthy if its variables, its image or its source say so. */
 const program = `rm -f /tmp/well
 echo "$NAME" >/tmp/index.html
-case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in *slowcrash*) sleep 1; exit 3;; *crash*) exit 3;; *sick*) ;; *) : >/tmp/well;; esac
+case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in
+  *slowcrash*) sleep 1; exit 3;; *crash*) exit 3;; *sick*) ;; *) : >/tmp/well;;
+esac
 [ -z "$JOB" ] || exit 0
 [ -n "$PORT" ] || httpd -h /tmp -p 81
 exec httpd -f -h /tmp -p \${PORT:-80}`;

@@ -38,7 +38,7 @@ const fileOf = (services: object) => JSON.stringify({ services });
 const who = async (app: string) =>
   /WHO=(.*)/.exec(await type('.', `compose -p ${app} exec -T web env`))[1];
 
-test('after `git rm`, and after a restore, `deploy` and `git add` have the same files, and leave the test out', async () => {
+test('after `git rm` or a restore, `deploy` and `git add` keep the files, without the test', async () => {
   const { url, push } = await server.repository('shop');
   await push({
     'compose.yaml': fileOf({ web: idle('laptop'), test: { image: 'busybox', command: 'true' } }),

@@ -128,7 +128,7 @@ function hasData(
   const placedMs = codePlacedMsOf(view, service, from);
   // Restored files have been placed at the time 0, so any of them may be data.
   if (placedMs !== null) return writtenMs > placedMs;
-  // The volume of a linked file has got the container's file, with its earlier time.
+  // A restored or linked file keeps its older modification time, so that time proves nothing.
   if (first.deployment?.restoredFrom !== undefined || writtenPathOf(from.target) !== from.target)
     return true;
   const anonymous = anonymousTargets(next.get(service.name) ?? {}, factsOf(view, service).imageCommand);

@@ -50,7 +50,7 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
   );
 }
 
-/** Whether `down -v` sets all volumes aside. Docker keeps those of a stack, and 0.7.0 has kept those of a service. */
+/** Whether `down -v` sets all volumes aside: for a stack, because Docker keeps them, and for named services. */
 export function keepsAllVolumes(view: View, projectName: string, services: readonly string[]): boolean {
   return (
     services.length > 0 ||

@@ -68,7 +68,7 @@ export function goesOnAtMs(service: ServiceObject, { update, policy, begun }: Pr
   const isChecked = first?.status.health !== 'none' || policy.parallelism !== 1;
   if (!isOfStack(service.spec) || update.state !== 'updating' || isChecked) return 0;
   if (first === undefined || second !== undefined || readyMs == null) return 0;
-  // If its crashes don't fail the update in this time, they never will.
+  // After a crash, wait as long as a crash can still fail the update.
   const hasCrashed = first.lastFailure !== undefined;
   return readyMs + (hasCrashed ? Math.max(policy.monitorMs, policy.crashWatchMs) : provenRunMs);
 }
