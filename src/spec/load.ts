@@ -16,7 +16,7 @@ import type {
 import { loadModel, positionOf } from './load-model.ts';
 import { pathInFile, sectionOf } from './jobs.ts';
 import { resolveEnvFiles } from './env-files.ts';
-import { nameResources, normalize } from './normalize/normalize.ts';
+import { normalize } from './normalize/normalize.ts';
 import { projectNameOf } from './project-name.ts';
 import { dropUnused, isEnabled, selectServices, splitByProfile } from './select.ts';
 import { typeProject } from './decode/type-project.ts';
@@ -203,8 +203,7 @@ function prepare(session: Session): {
   }
   if (phases.normalize) {
     model['name'] = projectName;
-    normalize(model, lookupOf(environment));
-    if (phases.nameResources) nameResources(model);
+    normalize(model, lookupOf(environment), phases.nameResources);
   }
   return { model, projectName, environment };
 }

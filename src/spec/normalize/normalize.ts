@@ -9,18 +9,15 @@ import { scopedName } from '../../model/services/names.ts';
 type Lookup = (name: string) => string | undefined;
 
 /**
- * Adds implicit values: the default network, the Dockerfile, and dependencies through
+ * Adds implicit values: the default network, names of resources, the Dockerfile, and dependencies through
  * links, shared namespaces and shared volumes. In place; the model has its long form.
  */
-export function normalize(model: Dict, lookup: Lookup): void {
+export function normalize(model: Dict, lookup: Lookup, withNames: boolean = true): void {
   const services = workloadsOf(model);
   for (const service of services) normalizeService(service, lookup);
   if (isDict(model['services']) || services.length > 0) addDefaultNetwork(model, services);
-}
-
-/** Gives each network, volume, config and secret that has no name its default one. In place. */
-export function nameResources(model: Dict): void {
-  for (const kind of ['networks', 'volumes', 'configs', 'secrets']) nameAll(model, kind);
+  if (withNames)
+    for (const kind of ['networks', 'volumes', 'configs', 'secrets']) nameResources(model, kind);
 }
 
 function normalizeService(service: Dict, lookup: Lookup): void {
@@ -90,7 +87,7 @@ function addDefaultNetwork(model: Dict, services: readonly Dict[]): void {
   if (Object.keys(networks).length > 0) model['networks'] = networks;
 }
 
-function nameAll(model: Dict, kind: string): void {
+function nameResources(model: Dict, kind: string): void {
   const resources = model[kind];
   if (!isDict(resources)) return;
   for (const key of Object.keys(resources)) {
