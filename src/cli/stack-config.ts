@@ -15,6 +15,7 @@ export async function keepsDirectoryNames(context: Context, model: JsonRecord): 
     .flatMap((all) => Object.entries(isRecord(all) ? all : {}))
     .flatMap(([key, one]) => (isRecord(one) && 'name' in one ? [] : scopedName(projectName, key)));
   const resources = await resourcesOf(context);
+  // A server that doesn't answer may have such a stack.
   if (resources === null) return true;
   const used = resources.find(
     (one) => names.includes(one.name) && (one.projectName ?? projectName) !== projectName,

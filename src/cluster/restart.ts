@@ -38,7 +38,7 @@ const jitterShare = 0.1;
  */
 export const awaitedRestartsMax = 7;
 
-/** The same for a container that has to become healthy. The restarts fill at least its `start_period`. */
+/** The number of awaited restarts for a dependency that has to become healthy. It grows with the `start_period`. */
 export function awaitedRestartsOf({ healthcheck }: Pick<Service, 'healthcheck'>): number {
   const startMs = durationMs(healthcheck?.start_period) ?? 0;
   return Math.max(awaitedRestartsMax, Math.ceil(Math.log2(1 + startMs / backoffFirstMs)));

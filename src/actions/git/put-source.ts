@@ -94,7 +94,7 @@ export async function putSource(
     if (isUpdate) found(present, project);
     else checkNew(project, present !== null, queries.records(sourceRecords).length);
     // A new repository goes on with the settings that `flotilla deploy` was given.
-    const running = body.options?.dir === undefined ? runningChoices(queries, project) : {};
+    const running = isUpdate || body.options?.dir !== undefined ? {} : runningChoices(queries, project);
     const chosen = isUpdate ? {} : { ...running, ...table.get(uploadRecords, project)?.settings };
     const source = {
       ...changed(present, { ...chosen, ...added }),

@@ -62,7 +62,8 @@ export async function storeEnvFiles(
   if (named !== project && context.application?.isGiven !== true)
     await context.err.write(
       `warning: --env-file has COMPOSE_PROJECT_NAME=${plainLine(named)}, ` +
-        `but this command stores the file's values in ${project}, and deploys that; -p chooses another\n`,
+        `but this command stores the file's values in ${project}, and deploys it; ` +
+        'to choose another application, use -p\n',
     );
   const all = Object.entries(variables);
   await store(context, project, await reportReplaced(context, { project, keepsExisting: false }, all));
