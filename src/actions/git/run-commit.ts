@@ -25,6 +25,7 @@ import {
   type IdleProcess,
   prepareSourceProcess,
 } from '../projects/source-process.ts';
+import { storedAppOptions } from '../revisions/app-options.ts';
 import { settlementsOf, undoSettlement } from '../revisions/settled-options.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
@@ -368,9 +369,10 @@ export class CommitRun {
       release?.id === this.#releaseId && Object.keys(release?.failure?.held ?? {}).length > 0;
     if (!isHeld && this.#undoSettings !== undefined && (await manager.records.edit(this.#undoSettings)))
       this.log.add(
-        'The server forgets the new options that choose the code, so give --file, --profile or --dir again',
+        'The server forgets the new options, so give --file, --profile, --dir or --with again',
       );
-    if (!isUndone) return;
+    const { databases, volumes } = storedAppOptions(queries, project);
+    if (!isUndone || (databases ?? volumes) === undefined) return;
     const subject = { owner: project, isUpload: !isOfRepository(this.#run()) };
     this.log.add(
       'The override file is as before, and the next run tries its additions again. To do without them: ' +

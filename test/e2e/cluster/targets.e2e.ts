@@ -256,7 +256,7 @@ describe('a command reaches what its user means', { timeout: 240_000 }, () => {
     });
     await sh('parts', `${repository('parts')}; flotilla --context prod deploy --dir one`);
     expect(await sh('parts', 'flotilla deploy --dir two', 1)).toContain('deployed from one');
-    for (const flags of ['--dir two', '--file two/compose.yaml']) {
+    for (const flags of ['--dir two', '--file two/compose.yaml', '--dir two --with redis']) {
       expect(await sh('parts', `flotilla deploy -p parts ${flags}`, 1)).toContain(
         'forgets the new options',
       );

@@ -4,7 +4,7 @@ import { badRequest } from '../../../base/bad-request.ts';
 import { isEqual } from '../../../base/record.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import type { RecordTable } from '../../../manager/records.ts';
-import { appOptionRecords, mergedAppOptions } from '../../../model/app-options.ts';
+import { type AppOptions, appOptionRecords, mergedAppOptions } from '../../../model/app-options.ts';
 import type { ManagerContext } from '../../context.ts';
 import { editAppOptions } from '../../revisions/app-options.ts';
 import { checkSettingsSize } from '../put-source.ts';
@@ -13,6 +13,7 @@ import { runningChoices } from '../running-choices.ts';
 import type { UndoSettings, UploadRun } from './senders.ts';
 
 type Input = { readonly project: string; readonly body: UploadRequest };
+type DirChange = { readonly from: string; readonly to: string };
 
 /** Refuses other compose files or profiles than those of the application's repository. */
 export function checkChoice({ queries }: ManagerContext, { project, body }: Input): void {
@@ -53,13 +54,12 @@ export async function storeSettings(
     const before = table.get(uploadRecords, project)?.settings;
     if ((files ?? profiles) !== undefined) steps.push((later) => restoreFiles(later, project, before));
     const dirs = dirChangeOf(table, input);
-    if (dirs !== null)
-      steps.push((later) => {
-        // Keeps a directory that someone else has set during the run.
-        if (storedDir(later, project) !== dirs.to) return false;
-        editAppOptions(later, queries, { project, options: { dir: dirs.from } });
-        return true;
-      });
+    steps.push((later) => {
+      const stored = later.get(appOptionRecords, project) ?? {};
+      const change = undoingChange(stored, dirs, options?.databases);
+      editAppOptions(later, queries, { project, options: change });
+      return change !== undefined;
+    });
     for (const sources of [uploadRecords, sourceRecords]) {
       const present = table.get(sources, project);
       if (present === null) continue;
@@ -69,7 +69,8 @@ export async function storeSettings(
     }
     if (included !== undefined) table.put(includedRecords, project, included);
     editAppOptions(table, queries, { project, options });
-    const hasOwnChoice = dirs !== null || (body.files ?? body.profiles) !== undefined;
+    const hasOwnChoice =
+      dirs !== null || (body.files ?? body.profiles ?? options?.databases) !== undefined;
     return (later: RecordTable) => steps.map((step) => step(later)).includes(true) && hasOwnChoice;
   });
 }
@@ -90,16 +91,23 @@ function inheritedChoices(
   return {};
 }
 
-function storedDir(table: Pick<RecordTable, 'get'>, project: string): string {
-  return table.get(appOptionRecords, project)?.dir ?? '';
+/** The change that takes back the `--dir` and `--with` of an upload. What someone else has set meanwhile stays. */
+function undoingChange(
+  { dir = '', databases = [] }: AppOptions,
+  dirs: DirChange | null,
+  given: readonly string[] = [],
+): AppOptions | undefined {
+  const others = databases.filter((one) => !given.includes(one));
+  const change = {
+    ...(dir === dirs?.to && { dir: dirs.from }),
+    ...(others.length < databases.length && { databases: ['', ...others] }),
+  };
+  return Object.keys(change).length === 0 ? undefined : change;
 }
 
 /** The directory of an application before and after an upload. null: it stays the same. */
-function dirChangeOf(
-  table: Pick<RecordTable, 'get'>,
-  { project, body }: Input,
-): { readonly from: string; readonly to: string } | null {
-  const from = storedDir(table, project);
+function dirChangeOf(table: Pick<RecordTable, 'get'>, { project, body }: Input): DirChange | null {
+  const from = table.get(appOptionRecords, project)?.dir ?? '';
   const to = mergedAppOptions({ dir: from }, body.options ?? {}).dir ?? '';
   return from === to ? null : { from, to };
 }
