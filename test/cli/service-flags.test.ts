@@ -101,6 +101,10 @@ test('`service update` turns a switch off', () => {
   });
 });
 
+test('turning off a switch that is not set changes nothing', () => {
+  expect(read(bare, true, ['--init=false', '--read-only=false', '--tty=false'])).toEqual(bare);
+});
+
 test.for(['53', '53/tcp', '8053:53', 'target=53'])('`--publish-rm %s` leaves the UDP port', (port) => {
   const ports = ['tcp', 'udp'].map((protocol) => ({ target: 53, published: '8053', protocol }));
   expect(read({ ...bare, ports }, true, ['--publish-rm', port]).ports).toEqual([ports[1]]);

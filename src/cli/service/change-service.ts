@@ -1,7 +1,9 @@
+import type { Client } from '../../api/client.ts';
 import { updateService } from '../../api/deploy.ts';
 import { putService } from '../../api/service-details.ts';
 import { listServices, rollbackService, scaleProject, type ServiceSummary } from '../../api/services.ts';
 import { withSwarmRestarts } from '../../deploy/as-stack.ts';
+import { imageOnServer, isOnlyOnServer } from '../../deploy/images.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
 import { text, textList, usage } from '../compose/options.ts';
@@ -90,13 +92,25 @@ async function withChange(
   const client = await context.daemon();
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
+  const keyed = withKeys(options, { spec, known, context });
   const changed: Service = {
-    ...withFlags(spec, withKeys(options, { spec, known, context }), { isUpdate: true, context }),
+    ...withFlags(await withPullOf(spec, image, client), keyed, { isUpdate: true, context }),
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };
   const hasChange = summary.desired === 'running' && isEqual(changed, spec);
   return { spec: changed, version: summary.version, hasChange };
+}
+
+/** Lets a service whose image was built pull another one, unless that one has been built on the server, too. */
+async function withPullOf(
+  spec: Service,
+  image: string | null,
+  client: Client<unknown>,
+): Promise<Service> {
+  const { pull_policy: policy, ...pulling } = spec;
+  if (policy !== 'build' || image === null || image === spec.image) return spec;
+  return isOnlyOnServer(image, await imageOnServer(image, { client })) ? spec : pulling;
 }
 
 /** Stores a definition, with the user's logins for its image, and follows the change. */

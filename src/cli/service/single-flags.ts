@@ -104,13 +104,9 @@ export const singleFlags: readonly SingleFlag[] = [
 ];
 
 export const switchFlags: readonly SwitchFlag[] = [
-  { flags: '--init', about: 'Use an init inside each service container', change: (init) => ({ init }) },
-  { flags: '-t, --tty', about: 'Allocate a pseudo-TTY', change: (tty) => ({ tty }) },
-  {
-    flags: '--read-only',
-    about: "Mount the container's root filesystem as read only",
-    change: (value) => ({ read_only: value }),
-  },
+  ofSwitch('--init', 'Use an init inside each service container', 'init'),
+  ofSwitch('-t, --tty', 'Allocate a pseudo-TTY', 'tty'),
+  ofSwitch('--read-only', "Mount the container's root filesystem as read only", 'read_only'),
   {
     flags: '--no-healthcheck',
     about: 'Disable any container-specified HEALTHCHECK',
@@ -125,6 +121,11 @@ export function deployOf({ deploy }: Service): Deploy {
 
 function plain(flags: string, about: string, change: Change<string>): SingleFlag {
   return { flags, about, change };
+}
+
+/** Leaves a missing key missing if the flag turns it off, because `false` would replace the containers. */
+function ofSwitch(flags: string, about: string, key: 'init' | 'tty' | 'read_only'): SwitchFlag {
+  return { flags, about, change: (isOn, service) => (isOn || key in service ? { [key]: isOn } : {}) };
 }
 
 function ofDeploy(
