@@ -226,7 +226,10 @@ export const intended: readonly Intended[] = [
       const { network_mode, volumes_from } = definitionOf(turn, service);
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
-      return aspect === 'identity' && needsOf({ network_mode, volumes_from }).some(isRenewed);
+      // A new container lacks the files that `watch` has copied into the former one.
+      const isOfReplacement =
+        aspect === 'identity' || (aspect === 'files' && isUntouched(turn.docker, service));
+      return isOfReplacement && needsOf({ network_mode, volumes_from }).some(isRenewed);
     },
   },
   {

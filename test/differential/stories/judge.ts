@@ -255,6 +255,9 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // After a failed `up`, the daemon may finish a container that Compose has asked for.
+  if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
+    return containersOf(docker.before, service).length === 0;
   // `up` fails for a service that it has just scaled to 0.
   if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
   // `restart` starts a container while the one whose network it shares is down.
