@@ -84,3 +84,16 @@ export function isEqual(a: unknown, b: unknown): boolean {
     Object.keys(b).every((key) => Object.hasOwn(a, key) || Reflect.get(b, key) === undefined)
   );
 }
+
+/** The entries that have these names, sorted by name. */
+export function pick<Value>(
+  section: Readonly<Record<string, Value>> | undefined,
+  names: readonly string[],
+): Record<string, Value> {
+  return Object.fromEntries(
+    [...new Set(names)].sort().flatMap((name): [string, Value][] => {
+      const value = section?.[name];
+      return value === undefined ? [] : [[name, value]];
+    }),
+  );
+}

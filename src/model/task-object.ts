@@ -39,6 +39,11 @@ export const taskStates = [
  */
 export type TaskDesired = 'fetched' | 'prepared' | 'running' | 'stopped' | 'removed';
 
+/** Whether a task may get its image or its container, but may not start yet. */
+export function awaitsStart({ desired }: { readonly desired: TaskDesired }): boolean {
+  return desired === 'fetched' || desired === 'prepared';
+}
+
 export type ObjectError = {
   readonly code: string;
   readonly message: string;

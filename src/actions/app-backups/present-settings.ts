@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import { isEqual } from '../../base/record.ts';
+import { isEqual, pick } from '../../base/record.ts';
 import { fileKeysOf, volumeKeysOf } from '../../cluster/decide/stack-refs.ts';
 import { isLimited } from '../../model/access/user.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
@@ -188,18 +188,11 @@ function withMounts(
     return volumes.length === 0 ? spec : { ...spec, volumes: [...(spec.volumes ?? []), ...volumes] };
   });
   const volumes = {
-    ...picked(present.project.volumes, added.flatMap(volumeKeysOf)),
+    ...pick(present.project.volumes, added.flatMap(volumeKeysOf)),
     ...saved.project.volumes,
   };
-  const files = { ...picked(present.files, added.flatMap(fileKeysOf)), ...saved.files };
+  const files = { ...pick(present.files, added.flatMap(fileKeysOf)), ...saved.files };
   return { ...next, files, project: { ...next.project, volumes } };
-}
-
-function picked<Value>(
-  all: Readonly<Record<string, Value>> = {},
-  keys: readonly string[],
-): Record<string, Value> {
-  return Object.fromEntries(Object.entries(all).filter(([key]) => keys.includes(key)));
 }
 
 /** Adds the present routes of these hosts that the backup lacks, with the certificates and pages that they name. */
@@ -229,11 +222,11 @@ function withDomains(
     ...next,
     project: {
       ...project,
-      secrets: { ...picked(present.project.secrets, secretKeys), ...project.secrets },
-      configs: { ...picked(present.project.configs, configKeys), ...project.configs },
+      secrets: { ...pick(present.project.secrets, secretKeys), ...project.secrets },
+      configs: { ...pick(present.project.configs, configKeys), ...project.configs },
     },
-    secretData: { ...picked(present.secretData, secretKeys), ...secretData },
-    configData: { ...picked(present.configData, configKeys), ...configData },
+    secretData: { ...pick(present.secretData, secretKeys), ...secretData },
+    configData: { ...pick(present.configData, configKeys), ...configData },
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject } from '../../model/objects.ts';
-import type { ObjectError, TaskObject } from '../../model/task-object.ts';
+import { awaitsStart, type ObjectError, type TaskObject } from '../../model/task-object.ts';
 import { get, type View } from '../state/view.ts';
 import { hasLostPort } from './allocate-ports.ts';
 import { patch } from './draft.ts';
@@ -38,7 +38,7 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
     const active = activeTasksInReach(view, service, resting);
     const isWaiting = (task: TaskObject): boolean =>
       isCurrent(task, service)
-        ? task.desired === 'fetched' || task.desired === 'prepared'
+        ? awaitsStart(task)
         : task.desired === 'prepared' && mayRestartFormer(project, service, task);
     if (!active.some(isWaiting)) continue;
     const verdict: Verdict =

@@ -1,7 +1,7 @@
 import { runRecords } from '../../model/git.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
-import type { ObjectError, TaskObject } from '../../model/task-object.ts';
+import { awaitsStart, type ObjectError, type TaskObject } from '../../model/task-object.ts';
 import { allRunsOf } from '../schedules/frequent-runs.ts';
 import { isAlive } from '../state/node-use.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
@@ -25,7 +25,7 @@ export function waitsOf(view: View, projectName: string): string[] {
     // The error of a container is a problem already.
     const waiting =
       service.desired === 'running'
-        ? tasks.filter((one) => isHeldBack(one) && one.status.error === null)
+        ? tasks.filter((one) => awaitsStart(one) && one.status.error === null)
         : [];
     const first = waiting.find((one) => isCurrent(one, service)) ?? waiting[0];
     return [first ?? [], tasks.find(isLeaving) ?? []]
@@ -63,10 +63,6 @@ export function waitsOfBackups(view: View, projectName: string | undefined): str
       return isShown && wait !== undefined ? `the backup of schedule ${key} is ${wait}` : [];
     },
   );
-}
-
-function isHeldBack({ desired }: TaskObject): boolean {
-  return desired === 'fetched' || desired === 'prepared';
 }
 
 /** Says what a task waits for that is being removed, or is not to run yet. The text follows its name. */

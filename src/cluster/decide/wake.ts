@@ -2,7 +2,7 @@ import type { Change } from '../../model/transaction.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import type { ServiceObject } from '../../model/objects.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import { awaitsStart, type TaskObject } from '../../model/task-object.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
 import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
@@ -90,7 +90,7 @@ export function asStarted(
 export function respectDependencies(service: ServiceObject, tasks: readonly TaskObject[]): Change[] {
   if (service.ignoredDependencies === undefined) return [];
   const { ignoredDependencies: _, ...rest } = service;
-  return tasks.some(({ desired }) => desired === 'fetched' || desired === 'prepared') ? [] : [put(rest)];
+  return tasks.some(awaitsStart) ? [] : [put(rest)];
 }
 
 /** The tasks that a command may start. A one-off that a rollback has skipped only runs if the command names it. */

@@ -1,4 +1,5 @@
 import { innerKeyWords, keyWords, pathText } from '../../base/key-words.ts';
+import { pick } from '../../base/record.ts';
 import { configKeysOf, secretKeysOf } from '../ingress/routes.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Project, Service } from '../project.ts';
@@ -204,16 +205,4 @@ function partOf(project: Project, names: readonly string[]): Project {
     secrets: pick(project.secrets, all.flatMap(secretKeysOf)),
     configs: pick(project.configs, all.flatMap(configKeysOf)),
   };
-}
-
-function pick<Value>(
-  section: Readonly<Record<string, Value>> | undefined,
-  names: readonly string[],
-): Record<string, Value> {
-  return Object.fromEntries(
-    [...new Set(names)].sort().flatMap((name): [string, Value][] => {
-      const value = section?.[name];
-      return value === undefined ? [] : [[name, value]];
-    }),
-  );
 }

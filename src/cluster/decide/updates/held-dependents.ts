@@ -1,5 +1,5 @@
 import type { ServiceObject } from '../../../model/objects.ts';
-import type { TaskObject } from '../../../model/task-object.ts';
+import { awaitsStart, type TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get } from '../../state/view.ts';
 import { patch } from '../draft.ts';
@@ -52,7 +52,5 @@ export function holdDependents(
 }
 
 function isNew(service: ServiceObject, task: TaskObject): boolean {
-  return (
-    (task.desired === 'fetched' || task.desired === 'prepared') && restartOf(service, task) === null
-  );
+  return awaitsStart(task) && restartOf(service, task) === null;
 }

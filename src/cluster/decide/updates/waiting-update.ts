@@ -1,6 +1,6 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { ServiceUpdate } from '../../../model/service-update.ts';
-import type { TaskObject } from '../../../model/task-object.ts';
+import { awaitsStart, type TaskObject } from '../../../model/task-object.ts';
 import { isJob } from '../../../model/services/service-kinds.ts';
 import type { View } from '../../state/view.ts';
 import { projectGraph, sortedTasksInReach } from '../facts.ts';
@@ -16,7 +16,7 @@ export function reasonOfWait(view: View, service: ServiceObject): string | null 
   if (presentUpdate(service)?.endedMs !== null) return null;
   if (service.desired === 'stopped') return 'the service was stopped';
   const { tasks } = withoutDeferred(view, service, sortedTasksInReach(view, service.id));
-  const waiting = tasks.filter(({ desired }) => desired === 'fetched' || desired === 'prepared');
+  const waiting = tasks.filter(awaitsStart);
   if (waiting.length === 0) return sparingText(view, service);
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   if (verdict.kind === 'failed') return dependencyError(verdict).message;
