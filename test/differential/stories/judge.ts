@@ -10,6 +10,7 @@ import type { Stage } from './stages.ts';
 import {
   containersOf,
   definitionOf,
+  hasMissedNetwork,
   isDeployment,
   type Finding,
   serves,
@@ -260,8 +261,7 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return containersOf(docker.before, service).length === 0;
   // `up` fails for a service that it has just scaled to 0.
   if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
-  // `restart` starts a container while the one whose network it shares is down.
-  if (docker.stderr.includes('namespace path: lstat')) return true;
+  if (hasMissedNetwork(docker)) return true;
   // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
   if (step.includes('--dry-run'))
     return (

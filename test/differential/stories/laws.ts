@@ -5,6 +5,7 @@ import {
   containersOf,
   definitionOf,
   type Finding,
+  hasMissedNetwork,
   isDeployment,
   serves,
   servicesIn,
@@ -23,7 +24,8 @@ export function violationsOf(turn: Turn): Finding[] {
     ...waitsForDependencies(turn, outcome),
   ];
   // What Docker does too is a rule of the command that these checks don't know. Docker was not asked to wait.
-  const ofDocker = turn.step.includes('--detach=false') ? [] : check(turn.docker);
+  const docker = hasMissedNetwork(turn.docker) ? { ...turn.docker, code: 0 } : turn.docker;
+  const ofDocker = turn.step.includes('--detach=false') ? [] : check(docker);
   const isOwn = ({ aspect, service }: Finding): boolean =>
     !ofDocker.some((one) => one.aspect === aspect && one.service === service);
   return [...check(turn.ours).filter(isOwn), ...wasForetold(turn), ...stillServes(turn)];

@@ -64,3 +64,8 @@ export function wasScaled({ earlier, workspace }: Turn, service: string): boolea
 export function definitionOf({ workspace }: Turn, service: string): any {
   return checkoutOf(workspace).model.services[service.replace(/^[^_]+_|\/run$/g, '')] ?? {};
 }
+
+/** Whether Docker has failed to start a container, because the one whose network it shares was down at that moment. */
+export function hasMissedNetwork({ stderr }: Outcome): boolean {
+  return /namespace path: lstat|network namespace of a non running container/.test(stderr);
+}
