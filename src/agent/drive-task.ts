@@ -421,7 +421,10 @@ export class TaskDriver {
     // Whoever has asked for a one-off container gets the error instead.
     if (isAwaited && (this.#assigned.service.run === undefined || container?.startedMs != null))
       return this.#retry.soon();
-    const isResumed = container?.state === 'exited' && this.#memory().fulfilled === 'prepared';
+    const { fulfilled } = this.#memory();
+    const isResumed =
+      container?.state === 'exited' &&
+      (fulfilled === 'prepared' || (fulfilled === 'running' && failure.code === 'OS_DISK_FULL'));
     if (isRetried(this.#assigned, { step, isResumed }))
       this.#retry.later({ isDenied: failure.code === deniedCode });
     else this.#retry.reset();

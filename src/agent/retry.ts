@@ -67,8 +67,8 @@ export class Retry {
  * Whether a container that could not be created is tried again: the registry, another node or free disk space may
  * return. Not for commands that run a container, which report the failure. An update that has failed removes the
  * container, which ends the attempts.
- * `isResumed`: the container has run before, and was held back, as after a reboot or for a backup. Nobody may be
- * watching that start, so it is tried again if the container has a restart policy.
+ * `isResumed`: the container has run before, and was held back: after a reboot, for a backup, or by a full disk
+ * during its restart. Nobody may be watching that start, so it is tried again if the container has a restart policy.
  */
 export function isRetried(
   { task, service, spec }: AssignedTask,
@@ -76,6 +76,7 @@ export function isRetried(
 ): boolean {
   if (service.run !== undefined || task.desired === 'removed' || task.desired === 'stopped')
     return false;
-  if (step === 'start') return isResumed && restartPolicyOf(spec ?? {}).condition !== 'no';
+  if (step === 'start' || step === 'restart')
+    return isResumed && restartPolicyOf(spec ?? {}).condition !== 'no';
   return step === 'fetch' || step === 'prepare';
 }

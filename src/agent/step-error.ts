@@ -8,12 +8,12 @@ export function stepError(task: TaskObject, step: string, error: unknown): AppEr
   const message = error instanceof Error ? error.message : String(error);
   const code = error instanceof Error && 'code' in error ? error.code : null;
   if (code === 'ENOSPC' || code === 'EDQUOT') {
+    const isCreation = step === 'fetch' || step === 'prepare';
+    const next = isCreation ? 'the container is created automatically' : 'try again';
     return new AppError({
       code: 'OS_DISK_FULL',
       message: `${task.containerName}: the disk is full (${step})`,
-      hint:
-        'free some disk space, and the container is created automatically; or remove it: ' +
-        endCommand(task, 'down'),
+      hint: `free some disk space, and ${next}; or remove it: ${endCommand(task, 'down')}`,
       cause: error,
     });
   }

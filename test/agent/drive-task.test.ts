@@ -332,6 +332,25 @@ describe('a failed start by the restart policy', () => {
     expect(one.told.at(-1)).toMatchObject({ state: 'running', error: null, restarts: 2 });
   });
 
+  test.for([
+    ['unless-stopped', 'OS_DISK_FULL', true],
+    ['no', 'OS_DISK_FULL', false],
+    ['unless-stopped', 'ENGINE_RUNTIME_FAILED', false],
+  ] as const)('by a command, with the policy %s and %s, is retried: %s', async ([policy, code, is]) => {
+    const one = await running(policy);
+    const { assigned } = one.driver;
+    const error = new AppError({ code, message: 'no start' });
+    one.engine.failNext('start', error);
+    one.driver.setDesired({ ...assigned, task: { ...assigned.task, restartCount: 1 } });
+    await one.driver.whenIdle();
+    expect(one.isWaiting()).toBe(is);
+    if (!is) return;
+    one.engine.failNext('start', error);
+    await one.wait();
+    await one.wait();
+    expect(one.told.at(-1)).toMatchObject({ state: 'running', error: null });
+  });
+
   test('still reports its failed run when it runs again', async () => {
     const one = await running('always');
     await one.end();

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decideStop } from '../../src/cluster/decide/commands.ts';
 import { doubtStatuses } from '../../src/cluster/decide/node-health.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
 import { dependsOn, deployment, node, service, World } from './world.ts';
 import { deployed, events, stack } from './shop.ts';
 
@@ -19,6 +20,16 @@ describe('after a reboot', () => {
     expect(events(world, before)).toEqual(['reboot', 'shop-db-1 started', 'shop-web-1 started']);
     expect(world.task('shop-loose-1')).toMatchObject({ desired: 'stopped' });
     expect(world.task('shop-migrate-1')).toMatchObject({ isDone: true });
+  });
+
+  test('a container starts that a full disk has kept from restarting', () => {
+    const world = deployed({ web: service({ restart: 'unless-stopped' }) } as never);
+    const task = world.task('shop-web-1');
+    const error = { code: 'OS_DISK_FULL', message: 'the disk is full' };
+    world.decide(() => [patch(task, { status: { ...task.status, state: 'exited', error } })]);
+    world.reboot();
+    world.settle();
+    expect(world.task('shop-web-1')).toMatchObject({ desired: 'running', status: { state: 'running' } });
   });
 
   // compose#10859, #11872: `web` started before `db`, because only the job was between them.

@@ -240,7 +240,10 @@ function afterReboot(view: View, task: TaskObject, isWoken: boolean): Change[] {
   if (task.desired !== 'running') return [patch<'task'>(task, { status })];
   // NOTE: a container that was being started for the first time continues, because the `up` has not finished.
   // So does one that its node has not been able to start again yet, for example after a backup.
-  const isStartPending = task.status.desired === 'prepared' || task.status.desired === null;
+  const isStartPending =
+    task.status.desired === 'prepared' ||
+    task.status.desired === null ||
+    task.status.error?.code === 'OS_DISK_FULL';
   const { startedMs } = task.status;
   const comesBack =
     startedMs === null ||
