@@ -14,7 +14,7 @@ import {
   tidySeries,
 } from '../data-steps/old-snapshots.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
-import { upkeepRecords } from '../../model/backups/records.ts';
+import { lossRecords, upkeepRecords } from '../../model/backups/records.ts';
 import { listOf, parseJsonText } from '../../base/shape.ts';
 
 type Wanted = {
@@ -34,7 +34,9 @@ export async function tidyBackups(command: Command, wanted: Wanted): Promise<voi
   const { archive, series, frequent } = wanted;
   const nowMs = context.clock.nowMs();
   const { thinnedMs = 0 } = context.queries.record(upkeepRecords, series.name)?.value ?? {};
-  if (frequent?.isDaily === false && Math.abs(nowMs - thinnedMs) < thinEveryMs) return;
+  // This run also ends the alarm about a loss that has been restored.
+  const isRestored = context.queries.record(lossRecords, series.name)?.value.isRestored === true;
+  if (frequent?.isDaily === false && !isRestored && Math.abs(nowMs - thinnedMs) < thinEveryMs) return;
   // Another schedule may always be at work at this moment. Half an interval outlasts its run, and delays no backup.
   const briefWaitMs = frequent?.isDaily === false ? frequent.everyMs / 2 : undefined;
   const isDone = await tidySeries(
