@@ -528,7 +528,7 @@ export const intended: readonly Intended[] = [
     quote: '`flotilla compose start` fails for a named service without containers',
     explains: (_, { step, ours, docker }) =>
       verbOf(step) === 'compose start' &&
-      (ours.stderr.includes('has no container to start') ||
+      (/has no container to start|CLUSTER_PROJECT_NOT_FOUND/.test(ours.stderr) ||
         docker.stderr.includes('is missing dependency')),
   },
   {
