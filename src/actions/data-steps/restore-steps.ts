@@ -223,13 +223,24 @@ export async function swapPart(context: Context, step: Step<'swap'>): Promise<Ba
   return hasStandIn ? { isSpared: true } : {};
 }
 
+/** Loads the dump of a restore, and ends that before the database fills the disk under other applications. */
 export async function loadPart(
   context: Context,
   step: Step<'load'>,
   call: Call,
 ): Promise<BackupStepResult> {
-  const command = strictly(step.command);
-  await loadDump(context, { ...step, name: step.place.name, command, incoming: dumpOf(step) }, call);
+  const load = {
+    ...step,
+    name: step.place.name,
+    command: strictly(step.command),
+    incoming: dumpOf(step),
+  };
+  const dir =
+    (await context.engine.volumes.get(load.name))?.mountpoint ?? context.engine.info().dataRoot;
+  const reserveBytes = lastReserveOf(await usableBytes(dir));
+  await withinRoom({ dir, reserveBytes }, call.signal, (signal) =>
+    loadDump(context, load, { ...call, signal }),
+  );
   return {};
 }
 

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { needDebian } from '../programs.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
 
@@ -118,6 +119,33 @@ test('the container runs again if the daemon dies while it is stopped for a copy
   await expect.poll(() => inWeb('ls files | wc -l'), { timeout: 30_000, interval: 500 }).toBe('20000');
   await inWeb('rm -r files');
 }, 90_000);
+
+test('a restore ends before the load of a dump fills the disk', async () => {
+  await needDebian('restic=restic');
+  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
+  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
+  const load =
+    'cat; while head -c 1m /dev/zero >>/db/index; do sleep 0.03; done; echo no room >&2; false';
+  const healthcheck = { test: 'true', interval: '1s' };
+  const db = {
+    image: 'busybox',
+    command: 'sleep 1d',
+    stop_signal: 'KILL',
+    healthcheck,
+    volumes: ['db:/db'],
+  };
+  const volumes = { db: { 'x-backup': { dump: 'echo rows', load } } };
+  const file = JSON.stringify({ name: 'big', services: { db }, volumes });
+  await world.ok(['compose', 'up', '-d'], { cwd: world.project({ 'compose.yaml': file }) });
+  await ok('backup create -p big --init');
+  const before = freeMebibytes();
+  const { stderr } = await world.run('backup restore -p copy --from big'.split(' '), {
+    timeoutMs: 90_000,
+  });
+  expect(stderr).toContain('would leave too little free space');
+  await expect.poll(freeMebibytes, { timeout: 20_000 }).toBeGreaterThan(before - 5);
+  await ok('compose -p big down -v');
+}, 180_000);
 
 test('if the volumes are on another disk that is too small, `status` names the files', async () => {
   await ok('compose -p notes down -v -t 0');
