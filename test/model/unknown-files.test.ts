@@ -15,7 +15,9 @@ test.for([
   ['a disk that the build cache keeps at the level low still takes a copy', [40], [], 150, [], []],
   ['the largest file goes if nothing else helps, and the copies stay', [2, 380], [41], 250, [380], []],
   ['a tiny file is kept on a full disk, and removes nothing', [0.1], [41], 10, [], []],
-  ['a low disk that the copies have filled gets its room back', [10], [41, 42, 43], 100, [], [41, 42]],
+  ['a low disk only gets the room of the new copy', [10], [41, 42, 43], 110, [], [41]],
+  ['a nearly full disk leaves the level warning', [10], [41, 42, 43], 60, [], [41, 42]],
+  ['a tiny copy stays', [2], [0.1, 41], 140, [], [41]],
 ] as const)('%s', ([, files, copies, free, dropped, removed]) => {
   expect(roomForUnknown({ files: sized(files), copies: sized(copies), disk: diskWith(free) })).toEqual({
     dropped: sized(dropped),
@@ -28,14 +30,16 @@ test('a copy raises no alarm, and nothing goes without need', () => {
   const some = () =>
     sized(Array.from({ length: randomBelow(random, 6) }, () => random.float() ** 4 * 100));
   for (let round = 0; round < 2_000; round += 1) {
-    const [files, copies, disk] = [some(), some(), diskWith(randomBelow(random, 300))];
-    const { dropped, removed } = roomForUnknown({ files, copies, disk });
+    const [files, all, disk] = [some(), some(), diskWith(randomBelow(random, 300))];
+    const { dropped, removed } = roomForUnknown({ files, copies: all, disk });
+    const copies = all.filter((one) => one.sizeBytes > 1e6);
+    const wantedBytes = Math.max(Math.min(disk.freeBytes, 150e6), 100e6);
     const keptBytes = sum(files) - sum(dropped);
     const leftBytes = disk.freeBytes + sum(removed) - keptBytes;
-    const levelBytes = removed.length === copies.length ? 100e6 : 150e6;
+    const levelBytes = removed.length === copies.length ? 100e6 : wantedBytes;
     expect(leftBytes > levelBytes - 1 || keptBytes <= 1e6).toBe(true);
     expect(removed).toEqual(copies.slice(0, removed.length));
-    expect(leftBytes - (removed.at(-1)?.sizeBytes ?? Infinity)).toBeLessThan(150e6);
+    expect(leftBytes - (removed.at(-1)?.sizeBytes ?? Infinity)).toBeLessThan(wantedBytes);
     expect(
       disk.freeBytes + sum(copies) - keptBytes - (dropped.at(-1)?.sizeBytes ?? Infinity),
     ).toBeLessThan(100e6);

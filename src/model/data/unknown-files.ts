@@ -8,8 +8,9 @@ const negligibleBytes = 1_000_000;
 
 /**
  * Decides what gives way to a new copy of unknown files, which nobody asked for. The files count as new on the disk,
- * because the next container probably writes them again. The oldest `copies` are `removed` to keep the disk above the
- * level `low`. The largest files are `dropped` if the disk would reach the level `warning` even without any copies.
+ * because the next container probably writes them again. The oldest `copies` are `removed` so that the new one doesn't
+ * take the disk below the level `low`, or further below it. The largest files are `dropped` if the disk would reach the
+ * level `warning` even without any copies.
  */
 export function roomForUnknown(given: {
   readonly files: readonly Sized[];
@@ -17,14 +18,16 @@ export function roomForUnknown(given: {
   readonly copies: readonly Sized[];
   readonly disk: Disk;
 }): { readonly dropped: readonly Sized[]; readonly removed: readonly Sized[] } {
-  const { files, copies, disk } = given;
+  const { files, disk } = given;
+  const copies = given.copies.filter((one) => one.sizeBytes > negligibleBytes);
   const roomBytes = Math.max(bytesAbove('warning', disk) + sizeOf(copies), negligibleBytes);
   const dropped = firstFor(
     files.toSorted((a, b) => b.sizeBytes - a.sizeBytes),
     sizeOf(files) - roomBytes,
   );
   const keptBytes = sizeOf(files) - sizeOf(dropped);
-  const lackBytes = keptBytes <= negligibleBytes ? 0 : keptBytes - bytesAbove('low', disk);
+  const spareBytes = Math.min(Math.max(bytesAbove('low', disk), 0), bytesAbove('warning', disk));
+  const lackBytes = keptBytes <= negligibleBytes ? 0 : keptBytes - spareBytes;
   return { dropped, removed: firstFor(copies, lackBytes) };
 }
 
