@@ -166,3 +166,18 @@ test('`run` finds the data of a service although a global one has copies of its 
   await run(`run -d -v app_data:/data ${image}`, machines[1]);
   expect(machines.map((one) => one.runningContainers.length)).toEqual([3, 1, 1]);
 });
+
+test('`compose run` leaves a node that the constraints rule out, also with a global volume', async () => {
+  const { run, write, machines } = await published('manager', 'manager');
+  const on = (constraint: string) => ({ placement: { constraints: [constraint] } });
+  const [shared, volumes] = [{ image, volumes: ['data:/data'] }, { data: {} }];
+  const tool = { ...shared, profiles: ['tools'], deploy: on('node.hostname==n3') };
+  write({ web: { ...shared, deploy: { mode: 'global' } }, tool }, { volumes });
+  await run('compose -p app up -d');
+  await run('compose -p app run -d tool');
+  expect(machines.map((one) => one.runningContainers.length)).toEqual([1, 1, 2]);
+  write({ web: { ...shared, deploy: { mode: 'global', ...on('node.hostname==n2') } } }, { volumes });
+  await run('compose -p app up -d --wait');
+  await run(`run -d -v app_data:/data ${image}`);
+  expect(machines[1].runningContainers).toHaveLength(2);
+});

@@ -1,7 +1,9 @@
 import type { Deployment } from '../../../model/deployment.ts';
-import type { VolumeObject } from '../../../model/objects.ts';
-import { allOf, type View } from '../../state/view.ts';
+import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
+import type { Service } from '../../../model/project.ts';
+import { allOf, get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
+import { unmetConstraint } from '../schedule/filters.ts';
 import { servicesUsing } from '../users.ts';
 import { volumeKeysOf } from '../stack-refs.ts';
 import { boundPaths, isLocalVolume, isOverlapping } from './mounts.ts';
@@ -28,7 +30,12 @@ export function nodeOfRun(
     (one) =>
       names.includes(one.name) && one.desired === 'present' && one.nodeId !== null && isLocalVolume(one),
   );
-  if (volume?.nodeId != null) return nodesForRun(view, volume).includes(ownId) ? ownId : volume.nodeId;
+  if (volume?.nodeId != null) {
+    // A node that a global service has left only has an old copy.
+    const specs = [spec, ...usersOf(view, volume).map((one) => one.spec)];
+    const fitting = nodesForRun(view, volume).filter((id) => isAllowedOn(view, id, specs));
+    return fitting.includes(ownId) ? ownId : (fitting[0] ?? volume.nodeId);
+  }
   const paths = boundPaths({ spec, refs: noRefs });
   const nodeIds = locationsOf(view, project.name)
     .filter(
@@ -40,7 +47,7 @@ export function nodeOfRun(
 
 /** Lists the nodes on which a one-off container may use a volume. Copies only count if all its users are global. */
 export function nodesForRun(view: View, volume: VolumeObject): string[] {
-  const users = servicesUsing(view, 'volumes', volume.id).filter((one) => one.run === undefined);
+  const users = usersOf(view, volume);
   const all = nodesWithVolume(view, volume);
   return users.length > 0 && users.every(isGlobal) ? all : all.slice(0, 1);
 }
@@ -51,4 +58,15 @@ export function nodesWithVolume(view: View, { id, nodeId, projectName }: VolumeO
     (one) => one.kind === 'volume' && one.source === id,
   );
   return [...(nodeId === null ? [] : [nodeId]), ...copies.map((one) => one.nodeId)];
+}
+
+function usersOf(view: View, volume: VolumeObject): ServiceObject[] {
+  return servicesUsing(view, 'volumes', volume.id).filter((one) => one.run === undefined);
+}
+
+/** Whether a node meets the constraints of all these services. */
+function isAllowedOn(view: View, nodeId: string, specs: readonly Service[]): boolean {
+  const node = get(view, 'node', nodeId);
+  const constraints = specs.flatMap((one) => one.deploy?.placement.constraints ?? []);
+  return node !== undefined && unmetConstraint(constraints, node) === undefined;
 }
