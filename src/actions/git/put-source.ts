@@ -5,6 +5,7 @@ import { firstOf } from '../../base/units.ts';
 import { droppedPreviews } from './previews/follow-branches.ts';
 import { randomId } from '../../base/ids.ts';
 import type { ValueOf } from '../../base/shape.ts';
+import { workingRevision } from '../../cluster/decide/releases/begin-release.ts';
 import { chooseBuildNode, constraintProblem } from '../../manager/build-nodes.ts';
 import { isReservedName } from '../../model/confine/names.ts';
 import { isPermitted } from '../../model/confine/permits.ts';
@@ -93,8 +94,10 @@ export async function putSource(
     const present = table.get(sourceRecords, project);
     if (isUpdate) found(present, project);
     else checkNew(project, present !== null, queries.records(sourceRecords).length);
-    // A new repository goes on with the settings that `flotilla deploy` was given.
-    const running = isUpdate || body.options?.dir !== undefined ? {} : runningChoices(queries, project);
+    // A new repository goes on with the settings that `flotilla deploy` was given, or those of a restore.
+    const isRestored = workingRevision(queries.view(), project)?.deployment?.restoredFrom !== undefined;
+    const running =
+      isRestored && body.options?.dir === undefined ? runningChoices(queries, project) : {};
     const chosen = isUpdate ? {} : { ...running, ...table.get(uploadRecords, project)?.settings };
     const source = {
       ...changed(present, { ...chosen, ...added }),

@@ -10,8 +10,8 @@ import { storedAppOptions } from '../revisions/app-options.ts';
 import { variablesOf } from '../revisions/variables.ts';
 
 /**
- * Finds the `--file` and `--profile` that a run has given the running revision. The first `deploy` or `git add` goes on
- * with them if their record is gone, as after `git rm` or a restore on another server. Otherwise, this finds nothing.
+ * Finds the `--file` and `--profile` that a run has given the running revision. The first `deploy` goes on with them
+ * if their record is gone, as after `git rm` or a restore on another server. Otherwise, this finds nothing.
  */
 export function runningChoices(
   queries: Queries,

@@ -57,8 +57,9 @@ test('after `git rm` or a restore, `deploy` and `git add` keep the files, withou
   for (const line of ['app rm --force -p shop', 'backup restore -p shop', ...again])
     await type('shop', line);
   expect(await who('shop')).toBe('live');
-  // An empty name returns to the usual file.
-  for (const line of ['git update shop --file ', 'git logs --follow shop']) await type('shop', line);
+  // After `git rm`, the flags of `git add` say all.
+  await push({ 'live.yaml': fileOf({ web: idle('next') }) });
+  for (const line of ['git sync shop', 'git rm shop', ...again]) await type('shop', line);
   expect(await who('shop')).toBe('laptop');
 }, 240_000);
 
