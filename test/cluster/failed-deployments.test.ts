@@ -34,6 +34,18 @@ describe.for([
     return service({ image, ports, ...networks, ...fields, ...more });
   };
   const afterApp = { depends_on: dependsOn({ app: 'service_started' }) };
+  test.for(['app', 'proxy'])('in a swap, which restarts a dependent of %s', (name) => {
+    const health = fields.healthcheck && { health: 'healthy' };
+    const world = worldWith({ app: health, proxy: health }, nodes);
+    const depends_on = dependsOn({ [name]: 'service_started' }, { restart: true });
+    const worker = service({ image: 'worker', depends_on, ...networks });
+    up(world, { app: on('app', '81'), proxy: on('proxy', '82'), worker });
+    const { startedMs } = world.task('shop-worker-1').status;
+    expect(up(world, { app: on('app', '82'), proxy: on('proxy', '81'), worker })).toBe('reached');
+    const { status } = world.task('shop-worker-1');
+    expect([status.state, status.startedMs > startedMs]).toEqual(['running', true]);
+  });
+
   test.for([
     [
       'to another address',

@@ -253,7 +253,7 @@ function renamed(task: TaskObject, containerName: string, isSideBySide: boolean)
  * Running tasks of services that must be restarted when this one is replaced (`depends_on.restart`), and of
  * those that depend on these in the same way.
  */
-function dependentsToRestart(context: ServiceContext): TaskObject[] {
+export function dependentsToRestart(context: ServiceContext): TaskObject[] {
   const found: TaskObject[] = [];
   const seen = new Set<string>([context.service.name]);
   const queue = [context.service.name];

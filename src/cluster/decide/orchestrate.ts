@@ -6,7 +6,7 @@ import { wouldRunAgain } from '../schedules/job-deployment.ts';
 import { get, type View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
 import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots } from './facts.ts';
-import { fillSlot } from './fill-slot.ts';
+import { dependentsToRestart, fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, nameOf, slotsOf } from './slots.ts';
@@ -100,8 +100,12 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   const inTheWay = containersInTheWay(project, service);
   const slots = slotsOf(context, wanted);
   // The old containers only go once the image of a new one is there.
-  if (inTheWay.length > 0 && slots.some(({ successor }) => successor?.status.image !== undefined))
-    return { changes: inTheWay.map((task) => removal(task, service)), wakeAtMs: null };
+  if (inTheWay.length > 0 && slots.some(({ successor }) => successor?.status.image !== undefined)) {
+    const pauses = dependentsToRestart(context)
+      .filter((task) => task.desired === 'running')
+      .map((task) => patch<'task'>(task, { desired: 'prepared' }));
+    return { changes: [...pauses, ...inTheWay.map((task) => removal(task, service))], wakeAtMs: null };
+  }
   const held = heldBack(context, slots);
   if (held !== null) return { changes: [patch<'service'>(service, { update: held })], wakeAtMs: null };
   const lost = new Set(lostSlots(context.view, service).map((one) => one.slot));
