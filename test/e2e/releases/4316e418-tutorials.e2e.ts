@@ -13,6 +13,8 @@ test.for([
   'the commands of $page of 0.7.0 print what that page shows',
   { timeout: 300_000 },
   async ({ page, nodes }) => {
-    await followText(releasedPage('4316e418', page), await labOfTest(nodes));
+    // Messages name a service in words now. The code and the place of the error stay.
+    const text = releasedPage('4316e418', page).replace('key in services.web', 'key in service web');
+    await followText(text, await labOfTest(nodes));
   },
 );
