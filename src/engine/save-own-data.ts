@@ -85,14 +85,19 @@ function runOf({ id, startedMs }: ContainerInfo): string {
   return `${id} ${startedMs}`;
 }
 
-/** Makes room for a copy of unknown files, as `roomForUnknown` decides. Returns what is left to save. */
+/**
+ * Makes room for a copy of unknown files, as `roomForUnknown` decides. Only copies of the same application give way.
+ * Returns what is left to save.
+ */
 async function withRoom({ volumes, paths, info }: Engine, saving: Saving, log: Log): Promise<Saving> {
   const { container, place } = saving;
   const { upper } = paths(container.id).rootfs;
   const files = [];
   for (const name of place.files)
     files.push({ name, sizeBytes: (await fileFacts(join(upper, name)))?.sizeBytes ?? 0 });
+  const { projectName } = described(container, place);
   const older = (await volumes.list())
+    .filter((one) => one.labels[copyLabels.owner]?.startsWith(`${projectName}/`) === true)
     .filter((one) => isUnknownCopy(one) && one.labels[ownDataLabels.run] !== runOf(container))
     .filter((one) => volumes.usersOf(one.name).length === 0)
     .sort((a, b) => a.createdMs - b.createdMs);

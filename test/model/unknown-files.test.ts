@@ -16,7 +16,7 @@ test.for([
   ['the largest file goes if nothing else helps, and the copies stay', [2, 380], [41], 250, [380], []],
   ['a tiny file is kept on a full disk, and removes nothing', [0.1], [41], 10, [], []],
   ['a low disk only gets the room of the new copy', [10], [41, 42, 43], 110, [], [41]],
-  ['a nearly full disk leaves the level warning', [10], [41, 42, 43], 60, [], [41, 42]],
+  ['a nearly full disk keeps files that take a tenth of the rest', [2, 3, 9], [], 60, [9], []],
   ['a tiny copy stays', [2], [0.1, 41], 140, [], [41]],
 ] as const)('%s', ([, files, copies, free, dropped, removed]) => {
   expect(roomForUnknown({ files: sized(files), copies: sized(copies), disk: diskWith(free) })).toEqual({
@@ -25,7 +25,7 @@ test.for([
   });
 });
 
-test('a copy raises no alarm, and nothing goes without need', () => {
+test('a copy leaves room, and nothing goes without need', () => {
   const random = seededRandom(1);
   const some = () =>
     sized(Array.from({ length: randomBelow(random, 6) }, () => random.float() ** 4 * 100));
@@ -33,10 +33,11 @@ test('a copy raises no alarm, and nothing goes without need', () => {
     const [files, all, disk] = [some(), some(), diskWith(randomBelow(random, 300))];
     const { dropped, removed } = roomForUnknown({ files, copies: all, disk });
     const copies = all.filter((one) => one.sizeBytes > 1e6);
-    const wantedBytes = Math.max(Math.min(disk.freeBytes, 150e6), 100e6);
+    const wantedBytes = Math.min(disk.freeBytes, 150e6);
     const keptBytes = sum(files) - sum(dropped);
     const leftBytes = disk.freeBytes + sum(removed) - keptBytes;
-    const levelBytes = removed.length === copies.length ? 100e6 : wantedBytes;
+    const levelBytes =
+      removed.length === copies.length ? Math.min(100e6, 0.9 * disk.freeBytes) : wantedBytes;
     expect(leftBytes > levelBytes - 1 || keptBytes <= 1e6).toBe(true);
     expect(removed).toEqual(copies.slice(0, removed.length));
     expect(leftBytes - (removed.at(-1)?.sizeBytes ?? Infinity)).toBeLessThan(wantedBytes);

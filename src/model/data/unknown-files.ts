@@ -10,7 +10,7 @@ const negligibleBytes = 1_000_000;
  * Decides what gives way to a new copy of unknown files, which nobody asked for. The files count as new on the disk,
  * because the next container probably writes them again. The oldest `copies` are `removed` so that the new one doesn't
  * take the disk below the level `low`, or further below it. The largest files are `dropped` if the disk would reach the
- * level `warning` even without any copies.
+ * level `warning` even without any copies, and they take more than a tenth of its free space.
  */
 export function roomForUnknown(given: {
   readonly files: readonly Sized[];
@@ -20,13 +20,17 @@ export function roomForUnknown(given: {
 }): { readonly dropped: readonly Sized[]; readonly removed: readonly Sized[] } {
   const { files, disk } = given;
   const copies = given.copies.filter((one) => one.sizeBytes > negligibleBytes);
-  const roomBytes = Math.max(bytesAbove('warning', disk) + sizeOf(copies), negligibleBytes);
+  const roomBytes = Math.max(
+    bytesAbove('warning', disk) + sizeOf(copies),
+    disk.freeBytes / 10,
+    negligibleBytes,
+  );
   const dropped = firstFor(
     files.toSorted((a, b) => b.sizeBytes - a.sizeBytes),
     sizeOf(files) - roomBytes,
   );
   const keptBytes = sizeOf(files) - sizeOf(dropped);
-  const spareBytes = Math.min(Math.max(bytesAbove('low', disk), 0), bytesAbove('warning', disk));
+  const spareBytes = Math.max(bytesAbove('low', disk), 0);
   const lackBytes = keptBytes <= negligibleBytes ? 0 : keptBytes - spareBytes;
   return { dropped, removed: firstFor(copies, lackBytes) };
 }
