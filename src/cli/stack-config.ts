@@ -3,6 +3,12 @@ import { listVolumes } from '../api/volumes.ts';
 import { isAppError } from '../base/app-error.ts';
 import { isRecord, type JsonRecord } from '../base/record.ts';
 import { scopedName } from '../model/services/names.ts';
+import {
+  currentContextName,
+  defaultContext,
+  isMachineGiven,
+  remoteContextNames,
+} from './remote/contexts.ts';
 import type { Context } from './stored-source.ts';
 
 /**
@@ -11,12 +17,21 @@ import type { Context } from './stored-source.ts';
  */
 export async function keepsDirectoryNames(context: Context, model: JsonRecord): Promise<boolean> {
   const projectName = String(model['name']);
-  const names = [model['volumes'], model['networks']]
-    .flatMap((all) => Object.entries(isRecord(all) ? all : {}))
-    .flatMap(([key, one]) => (isRecord(one) && 'name' in one ? [] : scopedName(projectName, key)));
+  const [volumes = [], networks = []] = [model['volumes'], model['networks']].map((all) =>
+    Object.entries(isRecord(all) ? all : {}).flatMap(([key, one]) =>
+      isRecord(one) && 'name' in one ? [] : scopedName(projectName, key),
+    ),
+  );
+  const names = [...volumes, ...networks];
   const resources = await resourcesOf(context);
-  // A server that doesn't answer may have such a stack.
-  if (resources === null) return true;
+  if (resources === null) {
+    if (volumes.length > 0)
+      context.err.write(
+        `warning: the output names volumes ${projectName}_…, so two stacks would share them; ` +
+          'to avoid that, give this command the --context of the server\n',
+      );
+    return true;
+  }
   const used = resources.find(
     (one) => names.includes(one.name) && (one.projectName ?? projectName) !== projectName,
   );
@@ -30,16 +45,17 @@ export async function keepsDirectoryNames(context: Context, model: JsonRecord): 
 
 type Resource = { readonly name: string; readonly projectName: string | null };
 
-/** null: the server doesn't answer. */
-async function resourcesOf({ daemonIfRunning }: Context): Promise<Resource[] | null> {
+/** null: the output may be meant for a server that can't be asked, and that may have such a stack. */
+async function resourcesOf({ daemonIfRunning, env }: Context): Promise<Resource[] | null> {
+  const isChosen = isMachineGiven(env) || currentContextName(env) !== defaultContext;
+  if (!isChosen && remoteContextNames(env).length > 0) return null;
   try {
     const client = await daemonIfRunning?.();
     return client == null
-      ? []
+      ? null
       : (await Promise.all([client.call(listVolumes, {}), client.call(listNetworks, {})])).flat();
   } catch (error) {
-    // A user who may not open the socket has no stacks there.
-    if (isAppError(error)) return error.code === 'WIRE_DENIED' ? [] : null;
+    if (isAppError(error)) return null;
     throw error;
   }
 }
