@@ -159,7 +159,9 @@ function mayHideName({ found, reader }: FoundFiles): boolean {
   const { projectName, files } = found.input;
   return (
     (projectName?.isExplicit !== true || found.envFiles.length > 1) &&
-    (found.diagnostics.some(({ file }) => file && mayMatch(file, /COMPOSE_(?:PROJECT_NAME|FILE)/)) ||
+    (found.diagnostics.some(
+      ({ file }) => file && mayMatch(file, /^(?!\s*#).*COMPOSE_(?:PROJECT_NAME|FILE)/m),
+    ) ||
       files.some((path) => path !== overridePath && mayMatch(path, /^name:.*\$/m)))
   );
 }

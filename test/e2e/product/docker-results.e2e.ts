@@ -356,7 +356,7 @@ test('an error in an env file leads no command to another project', async () => 
   const cwd = world.project({
     'compose.yaml': `name: shop\nservices: {db: {${idle}, volumes: ['db:/data']}}\nvolumes: {db: {}}`,
     'named.env': 'PW="abc\nCOMPOSE_PROJECT_NAME=shop-test\n',
-    'plain.env': 'PW="abc\n',
+    'plain.env': 'PW="abc\n# COMPOSE_PROJECT_NAME=former\n',
   });
   used.push('shop');
   const run = (line: string) => world.run(`compose ${line}`.split(' '), { cwd });
@@ -411,6 +411,14 @@ test('the output of `stack config` gives each stack its own volumes, and leaves 
   // 0.7.0 printed the same as `compose config`.
   expect(await deploy('compose config', 'former')).toBe('folder_data');
   expect(await deploy('stack config -c compose.yaml', 'former')).toBe('folder_data');
+  // Without a daemon, the output may be meant for any server.
+  const env = { COMPOSE_PROJECT_NAME: 'elsewhere', FLOTILLA_RUN: app.cwd, FLOTILLA_ROOT: app.cwd };
+  expect(await world.ok('stack config -c compose.yaml'.split(' '), { cwd: app.cwd, env })).toMatchObject(
+    {
+      stdout: expect.stringContaining('name: elsewhere_data'),
+      stderr: expect.stringContaining('two stacks would share them'),
+    },
+  );
 }, 120_000);
 
 test('`service update` of periodic work does not wait for its next run, and `stack rm` keeps it', async () => {

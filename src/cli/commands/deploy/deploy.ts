@@ -143,7 +143,8 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   if (machine === undefined) note(context, `${project} runs on this machine`);
   if (checkout.server.source !== 'default' || machine !== undefined || otherTargets.length === 0) return;
   const toRemove = `To remove it here: flotilla --context default app rm -p ${project}`;
-  for (const line of [toRemove, ...otherTargets]) note(context, line);
+  if (end.isFirst === true) note(context, toRemove);
+  for (const line of otherTargets) note(context, line);
 }
 
 /** Starts another run whenever the user has supplied what the last one lacked. Errors: DAEMON_GIT_FAILED. */
