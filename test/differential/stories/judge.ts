@@ -193,7 +193,8 @@ function followsCrash({ aspect, service, ours }: Difference, { docker }: Turn): 
   const isCrashing = containersOf(docker.after, service).some((one) => one.state === 'crashing');
   const hasFailedBefore = isBroken(JSON.stringify(containersOf(docker.before, service)));
   return (
-    isCrashing && (aspect === 'data' || (aspect === 'state' && hasFailedBefore && ours === 'serving'))
+    isCrashing &&
+    (/^(?:data|files)$/.test(aspect) || (aspect === 'state' && hasFailedBefore && ours === 'serving'))
   );
 }
 

@@ -50,6 +50,8 @@ test('an emptied small volume keeps its backups, and is a problem until a fix is
   await ok(single[2]);
   await ok('backup run single');
   await untilProblems('whole');
+  // A frequent schedule only looks for losses once an hour, but at once after a restore.
+  for (const line of ['backup schedule whole --every 30m', 'backup run whole']) await ok(line);
   await ok('exec wiki-app-1 touch /files/later');
   for (const restore of [single[0], whole[0]]) {
     await ok('exec wiki-app-1 rm -f /db/f');
