@@ -121,6 +121,7 @@ async function execute({ containers, assigned, signal }: HookContext, hook: Hook
     tty: false,
     stdin: false,
     privileged: hook.privileged ?? false,
+    leavesBackground: true,
     signal,
   });
   let output = '';

@@ -1,5 +1,6 @@
 import { closeSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { checked, libcFunction } from './libc.ts';
 import { pipesOf } from './process-tree.ts';
 import { type Child, startChild } from './spawn.ts';
@@ -9,10 +10,11 @@ const closeOnExec = 0o2000000;
 /**
  * Starts a child process with real pipes. NOTE: Node's own are sockets, and opening `/dev/stdout` or
  * `/dev/stderr` fails on a socket (ENXIO).
+ * It has `ended` once its output is read. With `graceMs`, other processes that hold the pipes only delay that so long.
  */
 export function startPipedChild(
   argv: readonly string[],
-  { hasInput }: { readonly hasInput: boolean },
+  { hasInput, graceMs }: { readonly hasInput: boolean; readonly graceMs?: number | undefined },
 ): Child & { readonly pipes: readonly string[] } {
   const input = hasInput ? openPipe() : null;
   const [out, err] = [openPipe(), openPipe()];
@@ -26,7 +28,7 @@ export function startPipedChild(
   const ended = child.ended
     .finally(() => stdin?.destroy())
     .then(async (end) => {
-      await areRead;
+      await (graceMs === undefined ? areRead : readOrIdle([stdout, stderr], areRead, graceMs));
       return end;
     });
   // NOTE: the caller may wait for the end later, or never.
@@ -57,6 +59,24 @@ export function startChildOnFiles(
   } finally {
     for (const fd of opened) closeSync(fd);
   }
+}
+
+/** Waits until the streams are read, or have flowed for this time. A slow reader pauses them, and so loses nothing. */
+async function readOrIdle(
+  streams: readonly Socket[],
+  areRead: Promise<unknown>,
+  ms: number,
+): Promise<void> {
+  const read = new AbortController();
+  void areRead.then(() => read.abort());
+  let wasPaused: boolean;
+  for (const stream of streams) stream.on('pause', () => (wasPaused = true));
+  do {
+    wasPaused = streams.some((one) => one.isPaused());
+    await setTimeout(ms, undefined, { signal: read.signal }).catch(() => undefined);
+    // After a stall, timers run before the pipes are looked at.
+    await setImmediate();
+  } while (wasPaused && !read.signal.aborted);
 }
 
 function closed(stream: Socket): Promise<void> {

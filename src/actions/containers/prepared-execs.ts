@@ -161,7 +161,10 @@ async function run(
   exec.state = 'running';
   exec.keep();
   try {
-    const session = (exec.session = await context.engine.containers.exec(exec.containerId, options));
+    const session = (exec.session = await context.engine.containers.exec(exec.containerId, {
+      ...options,
+      leavesBackground: true,
+    }));
     if (signal?.aborted === true) kill();
     signal?.addEventListener('abort', kill);
     if (exec.request.size !== undefined)

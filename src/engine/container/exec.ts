@@ -151,6 +151,8 @@ function execProcess(
   }
 }
 
+/** How long the output of processes in the background is waited for, as in Docker. */
+const backgroundMs = 2_000;
 const startedPollMs = 5;
 /** After this time, the runtime itself is killed. */
 const startedMsMax = 1_000;
@@ -188,7 +190,10 @@ function pipeSession(
 ): Session {
   const child =
     options.files === undefined
-      ? startPipedChild(argv, { hasInput: options.stdin })
+      ? startPipedChild(argv, {
+          hasInput: options.stdin,
+          graceMs: options.leavesBackground === true ? backgroundMs : undefined,
+        })
       : startChildOnFiles(argv, options.files);
   child.stdin?.on('error', () => undefined);
   let listener: OutputListener | null = null;
@@ -206,6 +211,7 @@ function pipeSession(
     exitCode: child.ended
       .then(({ code }) => {
         notRun = filter.end(code);
+        listener = null;
         return notRun?.exitCode ?? code;
       })
       .finally(() => cleanUp(files)),
