@@ -68,8 +68,8 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      '`flotilla compose start` fails for a named service without containers, because nothing was started. It starts ' +
-      'a service even if `up --no-deps` has left out its dependency.',
+      '`flotilla compose start` fails for a named service without containers, or for an application that is not ' +
+      'deployed, because nothing was started. It starts a service even if `up --no-deps` has left out its dependency.',
     parts: ({ way, step, stderr, earlier, docker }) =>
       way === 'command' &&
       step.startsWith('compose start') &&
@@ -154,8 +154,8 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      '`flotilla rm` of one replica of several starts a new one, and says so, because the service still needs ' +
-      'that replica.',
+      '`flotilla rm` of one replica of several starts a new one, and says so. For a stopped replica, the next ' +
+      'deployment does that, and then removes surplus ones.',
     parts: ({ stderr }) => stderr.includes('and a new one is created'),
   },
   {

@@ -4,6 +4,7 @@ import {
   removeContainer,
   removeNamedServices,
 } from '../../api/containers.ts';
+import { isWantedSlot } from '../../cluster/decide/facts.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { isUp } from '../../model/container.ts';
@@ -145,7 +146,7 @@ async function remove(
     !task.isDone &&
     service !== null &&
     service.desired !== 'removed' &&
-    (service.places?.some((one) => one.slot === task.slot) ?? task.slot <= service.replicas);
+    isWantedSlot(service, task.slot);
   return {
     replacedBy: isWanted ? { projectName: task.projectName, serviceName: task.serviceName } : null,
   };

@@ -5,7 +5,15 @@ import type { Change } from '../../model/transaction.ts';
 import { wouldRunAgain } from '../schedules/job-deployment.ts';
 import { get, type View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
-import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots } from './facts.ts';
+import {
+  isAtRest,
+  isCurrent,
+  isLeaving,
+  isVacant,
+  isWantedSlot,
+  projectGraph,
+  wantedSlots,
+} from './facts.ts';
 import { dependentsToRestart, fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
@@ -16,6 +24,7 @@ import { leave, removal, restart, stop } from './stops.ts';
 import { hasFailure, isPaused, presentUpdate, stepUpdate } from './update.ts';
 import { holdDependents } from './updates/held-dependents.ts';
 import { containersInTheWay } from './updates/in-the-way.ts';
+import { isReady } from './updates/readiness.ts';
 import { isServedFormer } from './updates/restarts.ts';
 import { withSlotsHeld } from './updates/waiting-update.ts';
 import { versionOf } from './versions.ts';
@@ -93,6 +102,21 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
   );
 }
 
+/** Whether a surplus container has to go on serving, because those that stay are still in their first start. */
+function standsIn(service: ServiceObject, task: TaskObject, slots: readonly FilledSlot[]): boolean {
+  if (service.desired !== 'running' || !isCurrent(task, service) || !isReady(task, service))
+    return false;
+  const isStarting = ({ desired, status }: TaskObject): boolean =>
+    desired !== 'stopped' &&
+    status.error === null &&
+    status.restarts === 0 &&
+    (status.startedMs === null || status.health === 'starting');
+  return (
+    slots.length > 0 &&
+    slots.every(({ tasks }) => tasks.every((one) => isLeaving(one) || isStarting(one)))
+  );
+}
+
 function keep(context: ServiceContext, wanted: readonly number[]): Orchestration {
   const { project, service, tasks, nowMs } = context;
   const released = releaseSpared(context);
@@ -141,7 +165,7 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
       }),
     );
   for (const task of tasks)
-    if (!isWantedSlot(service, task.slot) && !isLeaving(task))
+    if (!isWantedSlot(service, task.slot) && !isLeaving(task) && !standsIn(service, task, slots))
       changes.push(removal(task, service, isServing(task) && slots.length > 0));
   for (const task of dependentsToPause) changes.push(patch<'task'>(task, { desired: 'prepared' }));
   const more =

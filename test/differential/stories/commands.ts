@@ -186,6 +186,8 @@ function composeCommand(drawing: Drawing): Step {
       words('push', any('--ignore-push-failures', '--include-deps'), some),
       words('cp', any('-a', '-L'), `file.txt ${name}:/tmp/copied`),
       words('exec -T', any('-u 0', '-w /tmp', '--index 2'), name, 'cp /tmp/index.html /tmp/copied'),
+      // A step has no quotes, so `$IFS` stands for a space.
+      words('exec -T', name, 'sh -c sleep$IFS"999"&true'),
     ]),
   );
 }

@@ -4,7 +4,7 @@ import { breakage, chance, containerOf, type Drawing, edit, repair, someService 
 import { repository } from './registry.ts';
 import { cleanUp, serviceChange, serviceRollback } from './swarm-commands.ts';
 import type { EpisodeName } from './themes.ts';
-import { checkoutOf } from './workspace.ts';
+import { checkoutOf, projectOf } from './workspace.ts';
 
 // An episode is a few steps that belong together in a user's day. Each of its steps is drawn.
 
@@ -86,11 +86,19 @@ function* pause(now: () => Drawing, version: number): Generator<Step> {
       `compose up -d --scale ${name}=0`,
       'listen 0',
     ];
+  if (kind === 'compose' && port === undefined && chance(random, 15))
+    return yield* rollout(name, `@${projectOf(workspace)}_${name}`);
   const [away, back] = themed(now(), () => opposites(now()));
   yield away;
   if (chance(random, 15)) yield 'reboot';
   else if (chance(random, 30)) yield* edit(now, version);
   yield back;
+}
+
+/** A script adds a container, and then removes the former one. */
+function* rollout(name: string, container: string): Generator<Step> {
+  yield `compose up -d --no-deps --no-recreate --scale ${name}=2 ${name}`;
+  yield* [`stop ${container}`, `rm ${container}`];
 }
 
 /** Two projects want the same ports and names, and each makes way for the other, not always in time. */

@@ -2,6 +2,8 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { useWorld } from './use-world.ts';
 import { home, type World } from './world.ts';
@@ -469,4 +471,42 @@ test('a version that crashes after a second replaces only one replica of a stack
     output: expect.stringContaining('keeps exiting (3)'),
   });
   expect((await ids()).filter((one) => before.includes(one))).toHaveLength(2);
+}, 120_000);
+
+test('a script that adds a replica and removes the old one keeps the number, and the site', async () => {
+  const file = (version: number) => `services:
+  web:
+    image: busybox
+    stop_signal: KILL
+    command: [sh, -c, 'sleep 3; echo ${version} >/home/index.html; exec httpd -f -h /home']
+    healthcheck: {test: test -f /home/index.html, interval: 200ms, retries: 100}
+  client: {${idle}}`;
+  const app = checkout('rollout', { 'compose.yaml': file(0) });
+  await app.ok('compose up -d --wait');
+  const answer = () => app.ok('compose exec -T client wget -qO- http://web');
+  for (const version of [1, 2, 3]) {
+    const old = await app.ok('compose ps -q web');
+    app.write(file(version));
+    await app.ok('compose up -d --no-deps --no-recreate --wait --scale web=2 web');
+    for (const verb of ['stop', 'rm']) await app.ok(`${verb} ${old}`);
+    expect(await app.ok('compose ps -aq web')).not.toContain('\n');
+    expect(await answer()).toBe(`${version}`);
+  }
+  await app.ok('compose up -d --no-deps --no-recreate --scale web=1 web');
+  expect(await answer()).toBe('3');
+  await expect.poll(() => app.ok('compose ps -aq web'), { timeout: 30_000 }).not.toContain('\n');
+  expect(await answer()).toBe('3');
+}, 180_000);
+
+test('`exec` and a hook end although they leave a process behind, and a slow reader gets all', async () => {
+  const hook = "post_start: [{command: [sh, -c, 'sleep 1d &']}]";
+  const app = checkout('behind', { 'compose.yaml': `services: {web: {${idle}, ${hook}}}` });
+  await app.ok('compose up -d --wait');
+  const exec = (script: string) => ['exec', 'behind-web-1', 'sh', '-c', script];
+  const chatty = 'while sleep 0.2; do echo >&2; done & echo begun; exit 3';
+  expect(await world.run(exec(chatty))).toMatchObject({ code: 3, stdout: 'begun\n' });
+  expect(await app.ok('top behind-web-1')).toContain('while sleep');
+  const child = world.start(exec('sleep 1d & head -c 600000 /dev/zero'));
+  await setTimeout(5_000);
+  expect(await buffer(child.stdout)).toHaveLength(600_000);
 }, 120_000);
