@@ -72,6 +72,7 @@ test("only a user's command, or an operation with a stored record, stores a stop
     'actions/app-backups/restore.ts',
     'actions/containers/container-commands.ts',
     'actions/containers/start-standalone.ts',
+    'actions/databases/through-dump.ts',
     'actions/docker-import/undo.ts',
     'actions/projects/projects.ts',
     'actions/recovery/recover.ts',

@@ -1,8 +1,6 @@
 import { posix } from 'node:path';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
-import { closeServer } from '../../model/backups/recipes/postgres-upgrade.ts';
 import { loadCommandOf, recipeOf } from '../../model/backups/recipes/recipes.ts';
-import { addedDatabaseOf } from '../../model/data/added-database.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import { isGeneratedService } from '../../model/generated-keys.ts';
@@ -15,8 +13,7 @@ type Deployed = Pick<Manifest, 'deployment'>;
 
 /**
  * The parts of a backup, with the commands that load the dumps of recipes. If the data goes into another application,
- * or into a revision with other passwords, those commands keep the logins of that container. An added PostgreSQL
- * is first closed to other clients, because their writes could fail the load.
+ * or into a revision with other passwords, those commands keep the logins of that container.
  */
 export function withRecipeLoads(
   backup: Manifest,
@@ -27,11 +24,7 @@ export function withRecipeLoads(
     const { dump } = part;
     if (dump === undefined) return part;
     const keepsLogins = isOther ? isDataOnly : changedPasswords(saved, backup, dump.service).length > 0;
-    const spec = backup.deployment.project.services[dump.service];
-    const added = spec && addedDatabaseOf(dump.service, spec);
-    const isClosed = added?.kind === 'postgres' && recipeOf(dump) === 'postgres';
-    const load = (isClosed ? closeServer : '') + loadCommandOf(dump, { keepsLogins });
-    return { ...part, dump: { ...dump, load } };
+    return { ...part, dump: { ...dump, load: loadCommandOf(dump, { keepsLogins }) } };
   });
 }
 

@@ -5,7 +5,6 @@ import { isLimited } from '../../model/access/user.ts';
 import { writtenBy } from '../../model/backups/data-alone.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { readOnlyParts } from '../../model/backups/read-only-parts.ts';
-import { closeServer } from '../../model/backups/recipes/postgres-upgrade.ts';
 import {
   asideOf,
   lastBackupRecords,
@@ -229,11 +228,6 @@ async function replace(restoring: Restoring): Promise<void> {
   for (const one of fetched)
     if (one === fetched.find(({ part }) => part === one.part)) await loadDump(restoring, one);
   await restoring.afterLoad?.(restoring);
-  // A closed server opens when it starts again, which is only once the restore is final.
-  const closed = backup.parts.flatMap(({ dump }) =>
-    dump?.load.startsWith(closeServer) === true ? dump.service : [],
-  );
-  await stopServices(restoring, closed);
   signal.throwIfAborted();
   await (
     await context.schedules.standbys()
@@ -335,16 +329,6 @@ export async function relay(
 ): Promise<void> {
   for await (const event of events) if (event.kind !== 'done') report(event);
   signal.throwIfAborted();
-}
-
-/** Stops these services, and waits until they have ended. */
-export async function stopServices(restoring: Restoring, services: readonly string[]): Promise<void> {
-  if (services.length === 0) return;
-  const { context, project, caller } = restoring;
-  const stopping = follow(context, caller, project, 'stopped', null, () =>
-    context.control.stop({ projectName: project, services, stopGraceMs: null }),
-  );
-  await relay(restoring, stopping);
 }
 
 function isSameTarget(a: Omit<Target, 'labels'>, b: Omit<Target, 'labels'>): boolean {

@@ -9,12 +9,13 @@ import { maintenances } from '../../model/ingress/maintenance.ts';
 import { type OverrideChange, overridePath } from '../../model/revisions/override.ts';
 import { hasOverride } from '../../model/revisions/settings.ts';
 import { changeRecord } from '../app-backups/restore-record.ts';
-import { restoreFrom, type Restoring, stopServices } from '../app-backups/restore.ts';
+import { relay, restoreFrom, type Restoring } from '../app-backups/restore.ts';
 import type { Caller } from '../caller.ts';
 import { ask } from '../data-steps/backup-steps.ts';
 import { type Command, never } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { whenSwitched } from '../ingress/maintenance.ts';
+import { follow } from '../projects/follow-change.ts';
 import { runJobAs } from '../projects/sources.ts';
 import { overrideOf } from '../revisions/variables.ts';
 import { type DeployedDatabase, emptyVolumeSource, findDatabase } from './deployed-database.ts';
@@ -63,6 +64,8 @@ export async function upgradeThroughDump(
     if (rows !== formerRows)
       throw backupFailure(`the new database has ${rows}, but the former one has ${formerRows}`);
     restoring.report({ ...event, status: 'done', text: 'Equal', details: rows });
+    // The server stays closed until it restarts. Stop it now, so that it only opens once the upgrade is final.
+    await stopServices(restoring, [database.service.name]);
   };
   await restoreFrom(
     command,
@@ -153,7 +156,15 @@ async function stopWriters(restoring: Restoring, { service }: DeployedDatabase):
     .services(project)
     .filter(({ id, run, desired }) => id !== service.id && run === undefined && desired !== 'removed')
     .map((one) => one.name);
-  await stopServices(restoring, services);
+  if (services.length > 0) await stopServices(restoring, services);
+}
+
+async function stopServices(restoring: Restoring, services: readonly string[]): Promise<void> {
+  const { context, project, caller } = restoring;
+  const stopping = follow(context, caller, project, 'stopped', null, () =>
+    context.control.stop({ projectName: project, services, stopGraceMs: null }),
+  );
+  await relay(restoring, stopping);
 }
 
 async function dumpBesideVolume(

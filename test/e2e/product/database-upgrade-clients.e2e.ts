@@ -1,13 +1,11 @@
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { runProcess } from '../../run-process.ts';
-import { needDebian } from '../programs.ts';
 import { needImages } from './database-images.ts';
 import { laptopOf } from './laptop.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
 
-// Upgrades and restores beside clients that are no part of the application. The tests build on each other.
+// `database upgrade` beside clients that are no part of the application. The tests build on each other.
 // PostgreSQL 15 is closed in another way than its successors.
 vi.setConfig({ testTimeout: 300_000 });
 let world: World;
@@ -156,23 +154,3 @@ test.for(['17', '18'])(
     );
   },
 );
-
-test('no client gets in while a restore loads its dump, and all do afterwards', async () => {
-  await needDebian('restic=restic');
-  world.setEnv('RESTIC_REPOSITORY', join(world.dir, 'restic'));
-  world.setEnv('RESTIC_PASSWORD', 'correct-horse');
-  // The load sleeps in the check of this row, after it has filled the counters.
-  await sql(`update counters set n = 0;
-    create function slowly() returns bool return pg_sleep(8) is not null;
-    create table slow(i int check (slowly())); insert into slow values (1)`);
-  await ok('backup create -p shop --init');
-  const restored = world.run('backup restore -p shop'.split(' '), slow);
-  const sleeping = "select count(*) from pg_stat_activity where wait_event = 'PgSleep'";
-  const ask = `PGPASSWORD=horse psql -h $(hostname) -qAt -c "${sleeping}"`;
-  await expect.poll(async () => (await inDatabase(ask)).stdout, patiently).toBe('1\n');
-  expect(await writeAll()).toEqual([false, false, false, false]);
-  const { code, stderr } = await restored;
-  expect(code, stderr).toBe(0);
-  expect(await sql('select sum(n) from counters')).toBe('0');
-  await expectOpen('18');
-});

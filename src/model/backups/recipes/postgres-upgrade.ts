@@ -10,7 +10,7 @@ is_closed() { [ "$(sql -d template1 -c 'SHOW flotilla.closed' 2>/dev/null)" = on
 `;
 
 const requireClosed = `
-is_closed || { echo 'the server is open to other clients, probably after a restart: try again' >&2; exit 1; }
+is_closed || { echo 'the server is open to other clients, probably after a restart: upgrade again' >&2; exit 1; }
 `;
 
 /** The health check logs in through the container's own address. Like the socket, only that container has it. */
