@@ -17,6 +17,9 @@ type Parts = {
   readonly resources: Pick<TaskResources, 'prepare'>;
 };
 
+/** The engine may learn of a container's end later than of its hook's. */
+const exitNoticeMs = 1_000;
+
 /** Runs the hooks of one task at the right moments. Their code is only loaded for a service that has any. */
 export class TaskHooks {
   readonly #parts: Parts;
@@ -52,7 +55,9 @@ export class TaskHooks {
       }
       this.#remember({ isPostStartDue: true });
       await start();
-      await runPostStart(context);
+      await runPostStart(context).catch(async (error: unknown) => {
+        if (!(await this.#hasRunEnded(context.signal))) throw error;
+      });
     } catch (error) {
       if (this.#closing.aborted) throw error;
       await this.removeSteps();
@@ -81,6 +86,14 @@ export class TaskHooks {
   /** The container is no longer to be started. */
   interrupt(): void {
     this.#starting?.abort();
+  }
+
+  /** Whether a one-off container has finished its command, which also ends its hook. */
+  async #hasRunEnded(signal: AbortSignal): Promise<boolean> {
+    const { task, service } = this.#assigned();
+    if (service.run === undefined || signal.aborted) return false;
+    await this.#parts.clock.sleep(exitNoticeMs, signal);
+    return this.#parts.engine.containers.get(task.containerId)?.state === 'exited';
   }
 
   #isLeftToClient(): boolean {

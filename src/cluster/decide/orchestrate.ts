@@ -94,11 +94,14 @@ function isDissolved({ view, service }: ServiceContext): boolean {
   return isVacant(service) && (isGone('network') || isGone('volume'));
 }
 
-/** `run --rm`: its process has ended, and no restart policy applies. */
+/** `run --rm`: its process has ended or its hook has failed, and no restart policy applies. */
 function isOver({ view, service, tasks }: ServiceContext): boolean {
   return (
     service.run?.isAutoRemoved === true &&
-    tasks.some((task) => task.status.startedMs !== null && isAtRest(view, task))
+    tasks.some(
+      (task) =>
+        task.status.startedMs !== null && (isAtRest(view, task) || task.status.state === 'rejected'),
+    )
   );
 }
 

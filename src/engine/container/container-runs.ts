@@ -90,6 +90,7 @@ export class ContainerRuns {
           tty: false,
           stdin: false,
           privileged: false,
+          leavesBackground: true,
           signal,
         }),
       onChange: (container, health) => {

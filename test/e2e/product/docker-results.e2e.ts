@@ -498,9 +498,10 @@ test('a script that adds a replica and removes the old one keeps the number, and
   expect(await answer()).toBe('3');
 }, 180_000);
 
-test('`exec` and a hook end although they leave a process behind, and a slow reader gets all', async () => {
+test('`exec`, hooks and checks end although they leave a process behind, and a slow reader gets all', async () => {
   const hook = "post_start: [{command: [sh, -c, 'sleep 1d &']}]";
-  const app = checkout('behind', { 'compose.yaml': `services: {web: {${idle}, ${hook}}}` });
+  const check = "healthcheck: {test: 'sleep 1d &', interval: 1s, timeout: 10s, retries: 1}";
+  const app = checkout('behind', { 'compose.yaml': `services: {web: {${idle}, ${hook}, ${check}}}` });
   await app.ok('compose up -d --wait');
   const exec = (script: string) => ['exec', 'behind-web-1', 'sh', '-c', script];
   const chatty = 'while sleep 0.2; do echo >&2; done & echo begun; exit 3';
@@ -509,4 +510,15 @@ test('`exec` and a hook end although they leave a process behind, and a slow rea
   const child = world.start(exec('sleep 1d & head -c 600000 /dev/zero'));
   await setTimeout(5_000);
   expect(await buffer(child.stdout)).toHaveLength(600_000);
+}, 120_000);
+
+test('`compose run --rm` ends with its command although a hook takes longer, and fails with its hook', async () => {
+  const having = (hook: string) =>
+    `{${idle}, volumes: ['data:/data'], post_start: [{command: ${hook}}]}`;
+  const services = `{slow: ${having("[sleep, '9']")}, bad: ${having("['false']")}}`;
+  const app = checkout('hooked', { 'compose.yaml': `services: ${services}\nvolumes: {data: {}}` });
+  expect(await app.ok('compose run --rm slow echo hi')).toMatch(/^hi$/m);
+  const { code, output } = await app.run('compose run --rm bad');
+  expect(code, output).not.toBe(0);
+  await expect.poll(() => app.ok('ps -aq --filter name=hooked')).toBe('');
 }, 120_000);
