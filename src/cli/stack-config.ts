@@ -28,7 +28,7 @@ export async function keepsDirectoryNames(context: Context, model: JsonRecord): 
     if (volumes.length > 0)
       context.err.write(
         `warning: the output names volumes ${projectName}_…, so two stacks would share them; ` +
-          'to avoid that, give this command the --context of the server\n',
+          'to avoid that, choose their server with --context, and make sure that it answers\n',
       );
     return true;
   }

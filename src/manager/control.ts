@@ -40,8 +40,6 @@ import {
   type RebalanceOptions,
   type RebalanceStep,
 } from '../cluster/decide/rebalance.ts';
-import { isOfStack } from '../model/services/service-kinds.ts';
-import { vacate } from '../cluster/decide/docker-clients/release.ts';
 import { decideRename } from '../cluster/decide/rename.ts';
 import { refuseGoneOwners, refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
 import { decideReplica, type ReplicaCommand } from '../cluster/decide/replica.ts';
@@ -452,10 +450,6 @@ export function decideRemoveTask(
       tasksOfService(view, service.id).every((one) => one.id === taskId));
   if (service === undefined) return [removal, ...resultOf(view, task, idGenerator)];
   if (isLast) return [removal, patch<'service'>(service, { desired: 'removed' })];
-  // A replica that the user has stopped is not replaced, as in Docker Compose.
-  const isVacated = task.desired === 'stopped' && service.desired === 'running' && !task.isDone;
-  if (isVacated && service.places === undefined && service.replicas > 1 && !isOfStack(service.spec))
-    return [removal, vacate(view, service, task)];
   // If the new version can't start, the successor gets the version that has served.
   const isHeld = service.desired === 'running' && isServedFormer(service, task);
   const update = withSlotsHeld(view, service, isHeld ? [task] : []);

@@ -106,24 +106,20 @@ test.for([
   ['healthy', ['shop-web-1']],
   ['unhealthy', ['shop-web-1']],
   ['starting', ['shop-web-1', 'shop-web-2']],
-] as const)(
-  'a stopped replica is removed for good; scaling to a new one that is %s leaves %s',
-  ([health, left]) => {
-    const world = new World();
-    const web = { image: 'web', healthcheck: { test: ['CMD', 'true'] } };
-    const names = () =>
-      tasks(world)
-        .map((one) => one.containerName)
-        .sort();
-    world.behaviours['web'] = { health: 'healthy' };
-    up(world, { ...web, scale: 2 });
-    command(world, 1, 'stop');
-    const how = { volumes: false, stopGraceMs: null };
-    world.decide((view) => decideRemoveTask(view, world.task('shop-web-1').id, how, world.idGenerator));
-    world.settle();
-    expect(names()).toEqual(['shop-web-2']);
-    world.behaviours['web/1'] = { health };
-    up(world, { ...web, scale: 1 });
-    expect(names()).toEqual(left);
-  },
-);
+] as const)('scaling down to a new container that is %s leaves %s', ([health, left]) => {
+  const world = new World();
+  const web = { image: 'web', healthcheck: { test: ['CMD', 'true'] } };
+  const names = () =>
+    tasks(world)
+      .map((one) => one.containerName)
+      .sort();
+  world.behaviours['web'] = { health: 'healthy' };
+  up(world, { ...web, scale: 2 });
+  command(world, 1, 'stop');
+  const how = { volumes: false, stopGraceMs: null };
+  world.behaviours['web/1'] = { health };
+  world.decide((view) => decideRemoveTask(view, world.task('shop-web-1').id, how, world.idGenerator));
+  world.settle();
+  up(world, { ...web, scale: 1 });
+  expect(names()).toEqual(left);
+});

@@ -154,8 +154,8 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      '`flotilla rm` of one replica of several starts a new one, and says so. For a stopped replica, the next ' +
-      'deployment does that, and then removes surplus ones.',
+      '`flotilla rm` of one replica of several starts a new one, and says so, because the service still needs ' +
+      'that replica.',
     parts: ({ stderr }) => stderr.includes('and a new one is created'),
   },
   {

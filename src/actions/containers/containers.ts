@@ -4,7 +4,6 @@ import {
   removeContainer,
   removeNamedServices,
 } from '../../api/containers.ts';
-import { isWantedSlot } from '../../cluster/decide/facts.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { isUp } from '../../model/container.ts';
@@ -146,7 +145,7 @@ async function remove(
     !task.isDone &&
     service !== null &&
     service.desired !== 'removed' &&
-    isWantedSlot(service, task.slot);
+    (service.places?.some((one) => one.slot === task.slot) ?? task.slot <= service.replicas);
   return {
     replacedBy: isWanted ? { projectName: task.projectName, serviceName: task.serviceName } : null,
   };

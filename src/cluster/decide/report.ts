@@ -240,16 +240,14 @@ function afterReboot(view: View, task: TaskObject, isWoken: boolean): Change[] {
   if (task.desired !== 'running') return [patch<'task'>(task, { status })];
   // NOTE: a container that was being started for the first time continues, because the `up` has not finished.
   // So does one that its node has not been able to start again yet, for example after a backup.
-  const isStartPending =
-    task.status.desired === 'prepared' ||
-    task.status.desired === null ||
-    task.status.error?.code === 'OS_DISK_FULL';
+  const isStartPending = task.status.desired === 'prepared' || task.status.desired === null;
+  const wasMeantToRun = wasAlive || task.status.error?.code === 'OS_DISK_FULL';
   const { startedMs } = task.status;
   const comesBack =
     startedMs === null ||
     isStartPending ||
     (service !== undefined &&
-      comesBackAfterReboot(restartPolicyOf(asVersionOf(service, task).spec), wasAlive));
+      comesBackAfterReboot(restartPolicyOf(asVersionOf(service, task).spec), wasMeantToRun));
   if (comesBack) return [patch<'task'>(task, { desired: 'prepared', status })];
   return [patch<'task'>(task, { desired: 'stopped', rebootedRunMs: startedMs, status })];
 }

@@ -99,6 +99,7 @@ function* pause(now: () => Drawing, version: number): Generator<Step> {
 function* rollout(name: string, container: string): Generator<Step> {
   yield `compose up -d --no-deps --no-recreate --scale ${name}=2 ${name}`;
   yield* [`stop ${container}`, `rm ${container}`];
+  yield `compose up -d --no-deps --no-recreate --scale ${name}=1 ${name}`;
 }
 
 /** Two projects want the same ports and names, and each makes way for the other, not always in time. */

@@ -537,15 +537,6 @@ export const intended: readonly Intended[] = [
     explains: ({ aspect }, { step }) => aspect === 'volumes' && step.includes('--no-deps'),
   },
   {
-    quote: 'For a stopped replica, the next deployment does that, and then removes surplus ones.',
-    explains: ({ service, aspect }, { docker, earlier }) =>
-      aspect !== 'state' &&
-      earlier.includes(`rm @${service}`) &&
-      [docker.before, docker.after].every((scene) =>
-        containersOf(scene, service).some((one) => one.name.endsWith('-2')),
-      ),
-  },
-  {
     quote: '`flotilla rm` of one replica of several starts a new one',
     explains: ({ service, aspect }, { ours, earlier }) =>
       ours.stderr.includes('and a new one is created') ||

@@ -63,8 +63,7 @@ export function decideRelease(view: View, containerId: string, idGenerator: IdGe
   return [...copies, put(own), put(moved), vacate(view, service, task)];
 }
 
-/** Leaves the slot of a task empty until the next deployment. */
-export function vacate(view: View, service: ServiceObject, task: TaskObject): Change {
+function vacate(view: View, service: ServiceObject, task: TaskObject): Change {
   if (service.run !== undefined)
     return patch<'service'>(service, { desired: 'removed', removeVolumes: false });
   // During an update, the slot also has its successor.

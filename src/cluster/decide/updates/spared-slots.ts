@@ -2,7 +2,7 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { put } from '../draft.ts';
-import { isLeaving, isSettled, wantedSlots } from '../facts.ts';
+import { isLeaving, isSettled } from '../facts.ts';
 import type { ServiceContext } from '../slots.ts';
 import { followsOwner } from '../stacks/gone-owners.ts';
 import { versionOf } from '../versions.ts';
@@ -13,8 +13,7 @@ export function isGrowing(
   tasks: readonly TaskObject[],
   replicas: number,
 ): boolean {
-  const isMore = replicas > wantedSlots(service).length;
-  return service.places === undefined && isMore && isSettled(service, tasks);
+  return service.places === undefined && replicas > service.replicas && isSettled(service, tasks);
 }
 
 /** Lets the containers keep their versions when the service gets the one with `specHash`. */
