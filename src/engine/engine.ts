@@ -365,7 +365,7 @@ export type ExecOptions = {
   readonly tty: boolean;
   readonly stdin: boolean;
   readonly privileged: boolean;
-  /** It ends although processes that it has left in the background still hold its output. */
+  /** The command counts as ended although processes in the background still hold its output. */
   readonly leavesBackground?: boolean;
   /** Files of this node that take the place of its standard input and error. Its output is then discarded. */
   readonly files?: { readonly input: string; readonly errors: string };

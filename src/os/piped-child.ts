@@ -10,7 +10,7 @@ const closeOnExec = 0o2000000;
 /**
  * Starts a child process with real pipes. NOTE: Node's own are sockets, and opening `/dev/stdout` or
  * `/dev/stderr` fails on a socket (ENXIO).
- * It has `ended` once its output is read. With `graceMs`, other processes that hold the pipes only delay that so long.
+ * `ended` resolves once the output is read. `graceMs` limits the wait for other processes that still hold the pipes.
  */
 export function startPipedChild(
   argv: readonly string[],
@@ -61,7 +61,7 @@ export function startChildOnFiles(
   }
 }
 
-/** Waits until the streams are read, or have flowed for this time. A slow reader pauses them, and so loses nothing. */
+/** Waits until the streams have ended, or have gone for `ms` without a pause. So a slow reader loses no output. */
 async function readOrIdle(
   streams: readonly Socket[],
   areRead: Promise<unknown>,
