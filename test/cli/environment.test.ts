@@ -110,6 +110,15 @@ describe('COMPOSE_… variables replace missing flags', () => {
     ).toBe('quiet');
   });
   test.for([
+    ['down', true],
+    ['run', false],
+    ['scale', false],
+    ['watch', false],
+  ] as const)('COMPOSE_REMOVE_ORPHANS applies to %s: %s', ([command, areOrphansRemoved]) => {
+    const found = settings({ COMPOSE_REMOVE_ORPHANS: '1' }, 'sub', command);
+    expect(found.settings).toMatchObject({ areOrphansRemoved });
+  });
+  test.for([
     ['COMPOSE_PROGRESS', 'loud', 'CLI_USAGE'],
     ['COMPOSE_ANSI', 'perhaps', 'CLI_USAGE'],
     ['COMPOSE_PARALLEL_LIMIT', 'many', 'CLI_USAGE'],

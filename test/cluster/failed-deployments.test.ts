@@ -132,14 +132,14 @@ describe('the port of a sibling', () => {
   });
 });
 
-test('a one-off container does not wait for a stopped service of a stack', () => {
+test('a one-off container does not wait for a stopped service of a stack, and removes none as an orphan', () => {
   const world = worldWith();
   const deploy = { resources: {}, placement: {}, labels: { 'com.docker.stack.namespace': 'shop' } };
   const db = service({ image: 'db', deploy });
-  up(world, { db });
+  up(world, { db, web: service({ deploy }) });
   command(world, (view) => decideStop(view, scope()));
   const given = file({ db, 'job-run-1': service({ depends_on: dependsOn({ db: 'service_started' }) }) });
-  const options = { ...given.options, services: ['job-run-1'] };
+  const options = { ...given.options, services: ['job-run-1'], removeOrphans: true };
   const { services } = world.up({ ...given, options, run: { service: 'job-run-1', of: 'job' } });
   expect(services).toEqual(['job-run-1']);
 });

@@ -42,7 +42,8 @@ export function readSettings(
       limitOf('COMPOSE_PARALLEL_LIMIT', valueOf('COMPOSE_PARALLEL_LIMIT')),
     isStatusOnStdout: isOn('COMPOSE_STATUS_STDOUT'),
     areOrphansIgnored: isOn('COMPOSE_IGNORE_ORPHANS'),
-    areOrphansRemoved: flags.stack === undefined && isOn('COMPOSE_REMOVE_ORPHANS'),
+    areOrphansRemoved:
+      flags.stack === undefined && orphanRemovers.includes(command) && isOn('COMPOSE_REMOVE_ORPHANS'),
   };
   return { settings, findings: findingsOf(valueOf, command, flags) };
 }
@@ -54,6 +55,9 @@ export async function printFindings(
   const { warn } = await import('../project-diagnostics.ts');
   await warn(context, { diagnostics: findings, sources: {} });
 }
+
+/** Commands that obey COMPOSE_REMOVE_ORPHANS. */
+const orphanRemovers: readonly string[] = ['create', 'down', 'kill', 'up'];
 
 /** Commands that use the content of the compose files. The others only inspect or stop what is deployed. */
 const commandsOnFiles: readonly string[] = ['config', 'create', 'pull', 'up'];

@@ -199,7 +199,10 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
   const isRefused = diagnostics.some((one) => one.severity === 'error');
   if (isRefused)
     return { isRefused, changes: [], diagnostics: sortDiagnostics(diagnostics), services: [] };
-  const orphans = [...orphansOf(view, deployment), ...endedRuns(view, deployment)];
+  const orphans = [
+    ...orphansOf(view, deployment).filter((one) => !untouched.includes(one.name)),
+    ...endedRuns(view, deployment),
+  ];
   const deployed = Map.groupBy(servicesOfProject(view, project.name), (one) => one.name);
   const changes = [
     ...projectChanges(view, deployment),

@@ -150,11 +150,13 @@ export const intended: readonly Intended[] = [
   },
   {
     quote: 'A command for some services keeps it if others use it, and warns.',
-    explains: ({ aspect }, turn) =>
+    explains: ({ aspect, docker, ours }, turn) =>
       turn.ours.stderr.includes('WARN CLUSTER_NETWORK_IN_USE') ||
       (/not connected to (?:the )?network|has active endpoints/.test(turn.docker.stderr) &&
         hasEdited(turn, /^declare networks/)) ||
-      (aspect === 'identity' && isDeployment(turn) && hasEdited(turn, /^declare networks/)),
+      ((aspect === 'identity' || (docker === 'stopped' && ours === 'created')) &&
+        isDeployment(turn) &&
+        hasEdited(turn, /^declare networks/)),
   },
   {
     quote: 'A new label keeps the network.',
@@ -259,7 +261,8 @@ export const intended: readonly Intended[] = [
       aspect === 'state' &&
       docker === '' &&
       /^(?:stack deploy|service update)/.test(step) &&
-      earlier.includes(`stop @${service}`),
+      (earlier.includes(`stop @${service}`) ||
+        (earlier.includes(`kill @${service}`) && earlier.join().includes('condition: none'))),
   },
   {
     quote: "`start` and `restart` don't let a new version pass a dependency that has failed.",
@@ -358,6 +361,7 @@ export const intended: readonly Intended[] = [
       ) ||
         (/^compose (?:start|stop|restart|kill|rm|(?:un)?pause)$/.test(verbOf(step)) &&
           docker.stderr.includes('no such service')) ||
+        (step === 'compose start' && docker.stderr.includes('has no container to start')) ||
         docker.stderr.includes('replicas can only be used') ||
         (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||

@@ -257,6 +257,9 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
+  if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
+    return ours.replace(/(published=)\d+\/tcp,/, '$1') === difference.docker;
   // After a failed `up`, the daemon may finish a container that Compose has asked for.
   if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
     return containersOf(docker.before, service).length === 0;
@@ -395,8 +398,8 @@ async function settled(
     if (now !== last) [changedMs, last] = [performance.now(), now];
     const isAlike =
       differencesOf(turn).length === 0 &&
-      // After an error, the other services are still being deployed.
-      !(isDeployment(turn) && turn.ours.code !== 0) &&
+      // After an error, the other services are still being deployed. After a repair, those that have waited go on.
+      !(isDeployment(turn) && (turn.ours.code !== 0 || turn.earlier.some(isBroken))) &&
       !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
     const neededMs =
       findings.length > 0 || isStarting ? quietMs.finding : isAlike ? 0 : quietMs.difference;
