@@ -145,8 +145,10 @@ function outputOf(fd: 1 | 2, makeStream: () => NodeJS.WriteStream): OwnOutput {
   };
 }
 
-/** Ends the command quietly if its reader has exited (`| head`). */
+/** Ends a command whose output has failed: quietly if its reader has exited (`| head`). */
 function ended(error: unknown): void {
   if (error instanceof Error && 'code' in error && error.code === 'EPIPE') process.exit(0);
-  throw error;
+  const reason = error instanceof Error ? error.message : String(error);
+  writeNow(2, Buffer.from(`error: the output is incomplete: ${reason}\n`), () => undefined);
+  process.exit(1);
 }

@@ -53,6 +53,20 @@ function interfaces(world: World): string[] {
   );
 }
 
+test.for([
+  ['a network of its file', 'shop_default', {}, false],
+  ['a network of its file, with --no-recreate', 'shop_default', { noRecreate: true }, true],
+  ['another network', 'proxy', {}, true],
+] as const)('`up` after a container was disconnected from %s', ([, name, options, isKept]) => {
+  const world = connected();
+  const before = containerId(world);
+  connect(world);
+  disconnect(world, name);
+  world.up(deployment({ web: service() }, { options }));
+  world.settle();
+  expect(allOf(world.view, 'task').map((one) => one.containerId === before)).toEqual([isKept]);
+});
+
 describe('a container that is connected to a network by hand', () => {
   test('can be connected again before it starts, and keeps one interface there', () => {
     const world = new World();

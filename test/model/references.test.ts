@@ -4,7 +4,7 @@ import { newestPin, tasksNamed } from '../../src/model/services/references.ts';
 const tasks = [
   { containerName: 'db', containerId: 'ab12' },
   { containerName: 'db', containerId: 'ab34' },
-  { containerName: 'web', containerId: 'db56' },
+  { containerName: 'web', containerId: 'db56', id: 'task3' },
 ];
 
 test.for([
@@ -12,6 +12,7 @@ test.for([
   ['a whole ID names its container', 'ab34', ['ab34']],
   ['the beginning of one ID names its container', 'ab1', ['ab12']],
   ['the beginning of two IDs names neither', 'ab', []],
+  ["Swarm's name has the ID of the task", 'shop_web.1.task3', ['db56']],
   ['the beginning of a name is not enough', 'we', []],
 ] as const)('%s', ([, reference, ids]) => {
   expect(tasksNamed(tasks, reference).map((one) => one.containerId)).toEqual(ids);

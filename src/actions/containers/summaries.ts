@@ -11,7 +11,8 @@ import type { ContainerSummary } from '../../api/containers.ts';
 import { ambiguousContainer, notFound } from '../not-found.ts';
 import { labelsOf } from './container-labels.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
-import { tasksNamed } from '../../model/services/references.ts';
+import { taskLabel } from '../../cluster/lower/labels.ts';
+import { taskIdIn, tasksNamed } from '../../model/services/references.ts';
 import { versionOf } from '../../cluster/decide/versions.ts';
 
 type SummarizeOptions = {
@@ -83,7 +84,9 @@ export function findContainer(engine: Engine, given: string): ContainerInfo {
   const exact = engine.containers.get(reference);
   if (exact !== null) return exact;
   const all = engine.containers.list();
-  const named = all.find((one) => one.name === reference);
+  const taskId = taskIdIn(reference);
+  const named =
+    all.find((one) => one.name === reference) ?? all.find((one) => one.labels[taskLabel] === taskId);
   const [byPrefix, second] = all.filter((one) => reference.length > 0 && one.id.startsWith(reference));
   const found = named ?? (second === undefined ? byPrefix : undefined);
   if (found === undefined) {

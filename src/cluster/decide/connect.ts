@@ -12,6 +12,8 @@ import { allOf, get, type View } from '../state/view.ts';
 import { openBook } from './address-book.ts';
 import { bookChanges, hostnamesOf, takeAddresses } from './allocate.ts';
 import { patch } from './draft.ts';
+import { isLeaving } from './facts.ts';
+import { networkKeysOf } from './namespaces.ts';
 import { asVersionOf } from './versions.ts';
 import { reportedError } from '../../base/reported-error.ts';
 
@@ -127,6 +129,16 @@ export function decideDisconnect(view: View, wanted: ContainerOnNetwork): Change
     }),
     ...changeOwnService(found, null),
   ];
+}
+
+/** Whether `network disconnect` has taken a running container off a network of its file. */
+export function isDisconnected(service: ServiceObject, task: TaskObject): boolean {
+  const { spec, refs } = asVersionOf(service, task);
+  const isMissing = (key: string): boolean =>
+    task.attachments.every(
+      (one) => one.interfaceName !== undefined && one.networkId !== refs.networks[key],
+    );
+  return task.status.state === 'running' && !isLeaving(task) && networkKeysOf(spec).some(isMissing);
 }
 
 type Found = {

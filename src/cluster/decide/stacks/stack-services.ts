@@ -11,6 +11,7 @@ import { get, servicesOfProject, tasksOfService, type View } from '../../state/v
 import { patch, put, unstored } from '../draft.ts';
 import { isAtRest, isCurrent } from '../facts.ts';
 import { versionFor } from '../updates/deployed-version.ts';
+import { isDisconnected } from '../connect.ts';
 import { hasLostOwner } from './gone-owners.ts';
 import { isGlobal } from '../neighbours.ts';
 import { namesReplicas, replicasOf } from '../replicas.ts';
@@ -69,7 +70,7 @@ export function serviceChanges(
   const isStranded = (task: TaskObject): boolean =>
     existing !== undefined &&
     isCurrent(task, existing) &&
-    hasLostOwner(view, existing, task) &&
+    (hasLostOwner(view, existing, task) || isDisconnected(existing, task)) &&
     !staysDone(existing, task, waking) &&
     (redeploy === undefined || !isAlive(task));
   const isAskedAnew = input.selection.named.includes(name)
