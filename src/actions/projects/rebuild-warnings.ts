@@ -3,8 +3,11 @@ import { isWithin, relativePath } from '../../base/absolute-path.ts';
 import { isEqual } from '../../base/record.ts';
 import { filledTargetsOf } from '../../cluster/decide/harms/covered-data.ts';
 import { anonymousTargets } from '../../cluster/decide/locations/mounts.ts';
+import { openDiskTree } from '../../engine/build/disk-tree.ts';
+import { digestOf } from '../../engine/build/tree-digest.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
+import { keepDataKey } from '../../model/generated-keys.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
@@ -50,8 +53,7 @@ function strandedVolumes({ present: { name, projectName }, spec, before, next }:
   const [from = '/', to = '/'] = [before, next].map(
     ({ config }) => spec.working_dir || config.workingDir || '/',
   );
-  return (from === '/' ? [] : (spec.volumes ?? []))
-    .flatMap(({ type, source, target = '' }) => (type === 'volume' && source ? target : []))
+  return (from === '/' ? [] : namedTargets(spec))
     .filter((target) => isWithin(from, target) && !(isWithin(from, to) && isWithin(to, target)))
     .map(
       (target) =>
@@ -61,11 +63,21 @@ function strandedVolumes({ present: { name, projectName }, spec, before, next }:
     );
 }
 
-/** Names the new files that the container won't see, because it inherits an anonymous volume in their place. */
-async function hiddenFiles(
-  engine: Engine,
-  { present, spec, before, next, filled }: Rebuilt,
-): Promise<string[]> {
+/** Names the new files that the container won't see, because it inherits a volume in their place. */
+async function hiddenFiles(engine: Engine, rebuilt: Rebuilt): Promise<string[]> {
+  const { present, before, next } = rebuilt;
+  const messages: string[] = [];
+  for (const [target, advice] of [...inheritedAnonymous(rebuilt), ...volumesForData(rebuilt)])
+    if (!isEqual(await filesIn(engine, before.id, target), await filesIn(engine, next.id, target)))
+      messages.push(
+        `the build has changed files in ${target}, but ${present.name} keeps the former ones. ${advice}`,
+      );
+  return messages;
+}
+
+type Inherited = readonly [target: string, advice: string];
+
+function inheritedAnonymous({ present, spec, before, next, filled }: Rebuilt): Inherited[] {
   // A container that starts beside the former one gets new volumes.
   if (spec.deploy?.update_config?.order === 'start-first') return [];
   const former = anonymousTargets(present.spec, before.config);
@@ -75,20 +87,35 @@ async function hiddenFiles(
       ? 'They are in an anonymous volume. If that has no data, remove it from the compose file'
       : 'The image declares a volume there, so put the files elsewhere, or mount them from your project';
   };
-  const messages: string[] = [];
-  for (const target of [...anonymousTargets(spec, next.config), ...filled].filter((one) =>
-    former.includes(one),
-  ))
-    if (!isEqual(await measureIn(engine, before.id, target), await measureIn(engine, next.id, target)))
-      messages.push(
-        `the build has changed files in ${target}, but ${present.name} keeps the former ones. ${adviceFor(target)}`,
-      );
-  return messages;
+  return [...anonymousTargets(spec, next.config), ...filled]
+    .filter((one) => former.includes(one))
+    .map((target) => [target, adviceFor(target)]);
 }
 
-function measureIn(engine: Engine, imageId: string, dir: string): Promise<TreeSize | undefined> {
+/** The named volumes of a service that is generated, or has got one from `volume add`. */
+function volumesForData({ present, spec }: Rebuilt): Inherited[] {
+  const advice = 'That directory is a volume, so move the files of your project to another one';
+  const former = namedTargets(present.spec);
+  return (keepDataKey in spec ? namedTargets(spec) : [])
+    .filter((one) => former.includes(one))
+    .map((target) => [target, advice]);
+}
+
+function namedTargets({ volumes = [] }: Service): string[] {
+  return volumes.flatMap(({ type, source, target = '' }) => (type === 'volume' && source ? target : []));
+}
+
+const digestedMax = { sizeBytes: 20_000_000, fileCount: 1000 };
+
+/** What tells a directory of an image from another: its digest, or its size and times if it is too large for that. */
+function filesIn(engine: Engine, imageId: string, dir: string): Promise<TreeSize | string | undefined> {
   return engine.withImageFiles(imageId, async (mounted) => {
     const path = dirPathInside(mounted, dir);
-    return path === null ? undefined : (await measureTrees([path])).get(path);
+    const size = path === null ? undefined : (await measureTrees([path])).get(path);
+    if (path === null || !size?.fileCount) return undefined;
+    if (size.sizeBytes > digestedMax.sizeBytes || size.fileCount > digestedMax.fileCount) return size;
+    const tree = openDiskTree(path);
+    const top = tree.node('');
+    return top === null ? undefined : digestOf(tree, top, { include: null, exclude: null });
   });
 }

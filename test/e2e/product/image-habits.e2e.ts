@@ -60,6 +60,21 @@ test('a run says when an anonymous volume hides files of its build', async () =>
   expect(await app.ok('exec -p app web cat /modules/library')).toContain('second');
 });
 
+test('a run says when the volume of `volume add` hides a change of the same size', async () => {
+  const app = laptopOf(world, 'shop', {
+    'compose.yaml': 'services: {web: {build: ., stop_signal: KILL}}',
+    Dockerfile: 'FROM busybox\nCOPY page /\nCOPY price /data/\nCMD ["sleep", "1d"]',
+    price: '10',
+    page: 'one',
+  });
+  await app.ok('deploy');
+  await app.ok('volume add /data');
+  app.write({ page: 'second' });
+  expect(await app.ok('deploy')).not.toContain('/data, but');
+  app.write({ price: '20' });
+  expect(await app.ok('deploy')).toContain('has changed files in /data, but');
+});
+
 test('a run shows the mistake in an initial script that a restart has skipped', async () => {
   const app = laptopOf(world, 'app', {
     'compose.yaml': `services:
