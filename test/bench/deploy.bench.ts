@@ -112,6 +112,14 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
       bar: '<= 0.7',
       goal: '<= 0.35',
     }),
+    line({
+      name: 'deploy: the first one, with its watch of ten seconds',
+      unit: 'ms',
+      ours: ms.ours[0],
+      peer: ms.peer[0],
+      peerName: 'docker compose up --build over ssh',
+      bar: '<= 2',
+    }),
     line({ name: 'deploy: sent', unit: 'kB', ours: sent.length / 1000, bar: '<= 1000' }),
     // One more than its requests, because both ends first exchange their settings.
     line({
