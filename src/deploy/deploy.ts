@@ -137,7 +137,7 @@ async function* withOneTargetPerPort(project: Project): Reporting<Project> {
   const services = { ...project.services };
   for (const [name, service] of Object.entries(project.services)) {
     const ports = withLastTargets(service.ports ?? []);
-    for (const { published, target } of service.ports?.filter((one) => !ports.includes(one)) ?? []) {
+    for (const { published, target } of new Set(service.ports).difference(new Set(ports))) {
       services[name] = { ...service, ports };
       const message =
         `service ${name} publishes port ${published} again with another target; ` +

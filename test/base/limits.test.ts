@@ -33,7 +33,8 @@ const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   logBytesPerTurn: { at: 'logs', above: null },
   daemonLogBytesMax: buffer,
   replicasMax: { at: 'replicas', above: 'moreReplicas' },
-  portTargetsMax: { at: 'portTargets', above: 'morePortTargets' },
+  // The command gives a port one target in each container, so only a client of the API can exceed this limit.
+  portTargetsMax: { at: 'portTargets', above: 'moreReplicas' },
   clusterRequestBytesMax: { at: 'request', above: 'largerRequest' },
   clusterRequestValuesMax: { at: 'dependencies', above: 'moreValues' },
   clusterServicesMax: { at: 'services', above: 'moreServices' },

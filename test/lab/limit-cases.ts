@@ -84,10 +84,6 @@ function replicas(counts: readonly number[]): LimitCase {
   return services(counts.length, (index) => ({ deploy: { ...nowhere, replicas: counts[index] } }));
 }
 
-function portTargets(count: number): LimitCase {
-  return services(1, () => ({ ports: ['8080:80', '8080:81'], deploy: { ...nowhere, replicas: count } }));
-}
-
 function above(one: LimitCase, refusal: RegExp): LimitCase {
   return { ...one, refusal };
 }
@@ -103,7 +99,10 @@ export const casesAtLimits = {
     const range = `${5000 + index * count}-${5000 + (index + 1) * count - 1}`;
     return { ports: [`${range}:${range}/udp`] };
   }),
-  portTargets: portTargets(limits.portTargetsMax / 2),
+  portTargets: services(1, () => ({
+    ports: ['8080:80'],
+    deploy: { ...nowhere, replicas: limits.replicasMax },
+  })),
   anyPorts: { files: (version) => app(version, { ports: ['10000-14000/udp'] }) },
   replicas: replicas([limits.replicasMax, limits.clusterContainersMax - limits.replicasMax]),
   services: services(limits.clusterServicesMax),
@@ -157,7 +156,6 @@ export const casesAtLimits = {
 export const casesAboveLimits = {
   fileFullOfPorts: above(ports(limits.composePortsMax), /25000 published ports in one service/),
   morePorts: above(ports(10_001, { scale: 4 }), /40004 published ports, counted for each container/),
-  morePortTargets: above(portTargets(limits.portTargetsMax / 2 + 1), /would lead to 8194 containers/),
   moreReplicas: above(replicas([limits.replicasMax + 1]), /CLUSTER_SCALE_REFUSED/),
   moreContainers: above(replicas([limits.replicasMax, limits.replicasMax, 1]), /10001 containers/),
   moreServices: above(services(limits.clusterServicesMax + 1), /1001 services/),

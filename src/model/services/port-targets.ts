@@ -4,8 +4,8 @@ import type { Port } from '../project.ts';
 export function withLastTargets(ports: readonly Port[]): Port[] {
   const keyOf = ({ published, protocol = 'tcp', host_ip }: Port): string =>
     [published, protocol, host_ip].join();
-  const isReplaced = (port: Port, index: number): boolean =>
-    /^[1-9]\d*$/.test(port.published ?? '') &&
-    ports.slice(index + 1).some((one) => keyOf(one) === keyOf(port) && one.target !== port.target);
-  return ports.filter((one, index) => !isReplaced(one, index));
+  const last = new Map(ports.map((one) => [keyOf(one), one.target]));
+  return ports.filter(
+    (one) => !/^[1-9]\d*$/.test(one.published ?? '') || last.get(keyOf(one)) === one.target,
+  );
 }
