@@ -18,6 +18,11 @@ test.for([
     "NODE_ENV from the repository's .env",
     { variables: { NODE_ENV: { value: 'x' } } },
   ],
+  [
+    { '.env': 'API=a', '.env.production': 'API=b' },
+    'and not from .env.production',
+    { variables: { API: { value: 'x' } } },
+  ],
   [{ 'example.env': 'MAIL=a' }, 'without a value here: MAIL', { variables: { MAIL: { value: 'x' } } }],
   [
     { 'example.env': 'PORT=1', 'a.js': 'sign(process.env.KEY)' },

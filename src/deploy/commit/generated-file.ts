@@ -178,9 +178,11 @@ export function dotenvWarnings(
   const committed = ['.env', ...(dir === '.' ? [] : [`${dir}/.env`])].flatMap((path) => {
     const names = unknownIn(top, path);
     const keys = names.some(isSecretName) ? ' Every reader of the repository knows these keys.' : '';
+    const isOverruling = unknownIn(top, `${path}.production`).some((one) => names.includes(one));
+    const place = isOverruling ? `${path}, and not from ${path}.production` : path;
     return names.length === 0
       ? []
-      : `production gets ${names.join(', ')} from the repository's ${path}.${keys} To replace a value: ${set}`;
+      : `production gets ${names.join(', ')} from the repository's ${place}.${keys} To replace a value: ${set}`;
   });
   const folder = folderBelow(top, dir);
   const example = exampleDotenvIn(folder);
