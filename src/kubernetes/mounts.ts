@@ -5,6 +5,7 @@ import type { Mount } from '../model/project.ts';
 import { byteQuantity } from './container.ts';
 import { add, type BoundFiles, type Conversion, type Path, type Workload } from './conversion.ts';
 import { contentKey, dataDirectoryOf, dataObjectOf, fileKeyOf, filesBody } from './data.ts';
+import { filePathOf } from '../model/services/references.ts';
 
 /** `content` changes with the files that the manifests hold for it. */
 type Mounted = {
@@ -141,10 +142,9 @@ function filesOf(
   return (service[section] ?? []).map(({ source = '', target, mode = '0444' }, index) => {
     const name = dataObjectOf(conversion, section, source);
     const items = [{ key: contentKey, path: contentKey, mode: Number.parseInt(mode, 8) & 0o777 }];
-    const place = target || source;
     return {
       path: [section, index],
-      target: place.startsWith('/') ? place : `${isSecret ? '/run/secrets' : ''}/${place}`,
+      target: filePathOf(isSecret ? 'secret' : 'config', { target: target || source }),
       volume: fileVolume(isSecret ? 'Secret' : 'ConfigMap', name, items),
       options: { readOnly: true, subPath: contentKey },
       content: (isSecret ? conversion.secretData : conversion.configData)[source],

@@ -127,3 +127,11 @@ test.for([
   const ports = [{ target: 53, published: '8053', protocol: 'udp' }];
   expect(read({ ...bare, ports }, true, ['--publish-rm', port]).ports).toHaveLength(count);
 });
+
+test.for([
+  ['another secret takes the place', 'source=new,target=key', ['new key']],
+  ['the secret gets a second place', 'source=key,target=copy', ['key /run/secrets/key', 'key copy']],
+])('after --secret-add, %s', ([, value, expected]) => {
+  const { secrets } = read(read(bare, false, ['--secret', 'key']), true, ['--secret-add', value]);
+  expect(secrets.map((one) => `${one.source} ${one.target}`)).toEqual(expected);
+});

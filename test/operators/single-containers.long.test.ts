@@ -87,6 +87,19 @@ test("`service update --secret-add` finds a secret of the stack's file", async (
   expect(await run(`service inspect -f '${format}' app_web`)).toBe('app_token');
 });
 
+test("`service update --secret-add` says when a key of the stack's file hides a name", async () => {
+  const { run, write } = await published();
+  files.set('/srv/a/token', 'x');
+  write(
+    { web: { image, secrets: ['token'] } },
+    { secrets: { token: { file: './token', name: 'second' } } },
+  );
+  await run(deploy);
+  expect(await run('service update --secret-rm second --secret-add token app_web')).toContain(
+    'token means the secret second',
+  );
+});
+
 test('a second file of a stack leaves the other services on their network, and calls them no orphans', async () => {
   const { run, write, ids } = await published();
   write({ db: { image } });

@@ -1,4 +1,3 @@
-import { posix } from 'node:path';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { loadCommandOf, recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { warn } from '../data-steps/backup-steps.ts';
@@ -6,6 +5,7 @@ import type { Command } from '../data-steps/command.ts';
 import { isGeneratedService } from '../../model/generated-keys.ts';
 import type { Variables } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
+import { filePathOf } from '../../model/services/references.ts';
 
 /* A database keeps its passwords in its data. Its image only reads the variables while the volume is empty. */
 
@@ -85,12 +85,7 @@ export function settingsOf(
   name: string,
 ): Record<string, unknown> {
   const { environment = {}, secrets = [] } = project.services[name] ?? {};
-  const files = new Map(
-    secrets.map(({ source = '', target = source }) => [
-      posix.resolve('/run/secrets', target),
-      secretData[source],
-    ]),
-  );
+  const files = new Map(secrets.map((one) => [filePathOf('secret', one), secretData[one.source ?? '']]));
   return Object.fromEntries(
     Object.entries(environment).map(([key, value]) => [key, files.get(value ?? '') ?? value]),
   );

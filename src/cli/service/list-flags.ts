@@ -1,6 +1,7 @@
 import type { Port, Service, ServiceNetwork } from '../../model/project.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
+import { filePathOf } from '../../model/services/references.ts';
 import { withLastTargets } from '../../model/services/port-targets.ts';
 import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
@@ -166,8 +167,8 @@ function files(name: 'secret' | 'config', key: 'secrets' | 'configs'): ListFlag 
     about: name,
     add: (values, service) => {
       const added = values.map((one) => fileOf(name, one));
-      const sources = added.map((one) => one.source);
-      const kept = (service[key] ?? []).filter((one) => !sources.includes(one.source));
+      const paths = added.map((one) => filePathOf(name, one));
+      const kept = (service[key] ?? []).filter((one) => !paths.includes(filePathOf(name, one)));
       return { [key]: [...kept, ...added] };
     },
     remove: (names, service) => ({

@@ -38,10 +38,19 @@ export function withKeys(
         void context.err.write(`warning: the service has no ${kind} ${name} to remove\n`);
       return name;
     });
+    const keyToAdd = (name: string): string => {
+      const [key = name] = keysOf(name);
+      const [, meant = name] = names.find((one) => one[0] === key) ?? [];
+      if (meant !== name && !meant.endsWith(`_${name}`))
+        void context.err.write(
+          `warning: in this service's file, ${name} means the ${kind} ${meant}, so that one is used\n`,
+        );
+      return key;
+    };
     next[`${kind}Add`] = textList(options[`${kind}Add`]).map((value) =>
       value.replace(
         /(^|(?:^|,)(?:source|src|name)=)([^,=]+)(?=,|$)/,
-        (_, start: string, name: string) => `${start}${keysOf(name)[0] ?? name}`,
+        (_, start: string, name: string) => `${start}${keyToAdd(name)}`,
       ),
     );
   }

@@ -2,10 +2,10 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import type { AssignedTask } from '../../model/assignment.ts';
 import type { ContainerMount, InjectedFile } from '../../model/container-spec.ts';
 import { isDockersSocket, usualSockets } from '../../model/services/docker-socket.ts';
-import type { DataObject } from '../../model/objects.ts';
 import { deployedFiles } from './project-files.ts';
 import { isTemplate, templateValues, volumeIdOf } from './templates.ts';
 import type { FileReference, Mount, Service } from '../../model/project.ts';
+import { filePathOf } from '../../model/services/references.ts';
 
 /** Where the node has the volumes and project files that tasks mount. */
 export type MountNames = {
@@ -136,46 +136,27 @@ function lowerTmpfs(text: string): ContainerMount {
  * Secrets below /run/secrets, in memory, and configs at their targets, with the owner and mode of the file.
  */
 export function lowerFiles(assigned: AssignedTask, spec: Service): InjectedFile[] {
-  return [
-    ...(spec.secrets ?? []).flatMap((use) =>
-      lowerFile(use, {
-        objects: assigned.secrets,
-        ids: assigned.refs?.secrets ?? {},
-        folder: '/run/secrets/',
-        isSecret: true,
-      }),
-    ),
-    ...(spec.configs ?? []).flatMap((use) =>
-      lowerFile(use, {
-        objects: assigned.configs,
-        ids: assigned.refs?.configs ?? {},
-        folder: '/',
-        isSecret: false,
-      }),
-    ),
-  ];
+  return (['secret', 'config'] as const).flatMap((kind) =>
+    (spec[`${kind}s`] ?? []).flatMap((use) => lowerFile(assigned, kind, use)),
+  );
 }
 
-type FileKind = {
-  readonly objects: readonly DataObject<'secret' | 'config'>[];
-  readonly ids: Readonly<Record<string, string>>;
-  readonly folder: string;
-  readonly isSecret: boolean;
-};
-
-function lowerFile(use: FileReference, kind: FileKind): InjectedFile[] {
-  const source = use.source ?? '';
-  const object = kind.objects.find((one) => one.id === kind.ids[source]);
+function lowerFile(
+  assigned: AssignedTask,
+  kind: 'secret' | 'config',
+  use: FileReference,
+): InjectedFile[] {
+  const id = assigned.refs?.[`${kind}s`][use.source ?? ''];
+  const object = assigned[`${kind}s`].find((one) => one.id === id);
   if (object === undefined) return [];
-  const named = use.target ?? source;
   return [
     {
-      target: named.startsWith('/') ? named : `${kind.folder}${named}`,
+      target: filePathOf(kind, use),
       content: bytesFromBase64(object.dataBase64),
       uid: Number(use.uid ?? 0),
       gid: Number(use.gid ?? 0),
       mode: use.mode === undefined ? 0o444 : Number.parseInt(use.mode, 8),
-      isSecret: kind.isSecret,
+      isSecret: kind === 'secret',
       readOnly: true,
     },
   ];

@@ -6,6 +6,7 @@ import type { Project, Service } from '../../model/project.ts';
 import { Settings } from '../settings.ts';
 import { type Details, ownLabels } from './describe.ts';
 import { type Container, isGeneratedName } from './inventory.ts';
+import { filePathOf } from '../../model/services/references.ts';
 
 /** A key of a service, what Docker would make of the files, and what the container has. */
 type Field = readonly [key: string, wanted: unknown, actual: unknown];
@@ -332,18 +333,10 @@ function mountFields({ project, service, container, host }: Compared): Field[] {
       type === 'bind' ? cleanPath(source ?? '') : source && (project.volumes?.[source]?.name ?? source);
     wanted.set(cleanPath(target), [name ?? '', isReadOnly, volume?.subpath ?? '']);
   }
-  for (const [kind, dir] of [
-    ['secrets', '/run/secrets/'],
-    ['configs', '/'],
-  ] as const)
-    for (const { source = '', target = source } of service[kind] ?? []) {
-      const file = project[kind]?.[source]?.file;
-      if (file !== undefined)
-        wanted.set(cleanPath(target.startsWith('/') ? target : dir + target), [
-          cleanPath(file),
-          true,
-          '',
-        ]);
+  for (const kind of ['secret', 'config'] as const)
+    for (const use of service[`${kind}s`] ?? []) {
+      const file = project[`${kind}s`]?.[use.source ?? '']?.file;
+      if (file !== undefined) wanted.set(cleanPath(filePathOf(kind, use)), [cleanPath(file), true, '']);
     }
   const actual = new Map<string, unknown>();
   for (const { type, source, target, isWritable } of container.mounts) {

@@ -20,6 +20,7 @@ import {
   replicasOf,
   volumesOf,
 } from './inventory.ts';
+import { filePathOf } from '../../model/services/references.ts';
 
 export type Loaded = Application & { readonly deployment: Deployment };
 
@@ -172,9 +173,7 @@ function dataOf(
         if (!external) return [];
         const spec = named(details[`${kind}s`], name)?.object('Spec');
         const user = containers.find((one) => one.serviceName === serviceName && one.isRunning);
-        const path = target.startsWith('/')
-          ? target
-          : `${kind === 'secret' ? '/run/secrets' : ''}/${target}`;
+        const path = filePathOf(kind, { target });
         // Only the container has what a template has become.
         const dataBase64 = (user && readFile(user, path)) ?? spec?.text('Data') ?? null;
         return { kind, name, labels: ownLabels(spec?.textMap('Labels')), dataBase64 };

@@ -1,4 +1,5 @@
 import type { PinnedImage } from '../objects.ts';
+import type { FileReference } from '../project.ts';
 import type { TaskObject } from '../task-object.ts';
 
 type Named = Pick<TaskObject, 'id' | 'containerName' | 'containerId'>;
@@ -20,6 +21,14 @@ export function tasksNamed<Task extends Named>(tasks: readonly Task[], reference
   if (exact.length > 0) return exact;
   const byPrefix = tasks.filter((one) => one.containerId.startsWith(reference));
   return byPrefix.length === 1 ? byPrefix : [];
+}
+
+/** Where a container has the file of a secret or config. */
+export function filePathOf(
+  kind: 'secret' | 'config',
+  { source = '', target = source }: FileReference,
+): string {
+  return target.startsWith('/') ? target : `${kind === 'secret' ? '/run/secrets' : ''}/${target}`;
 }
 
 /** Of the images that have had one name, the one that was chosen last. */

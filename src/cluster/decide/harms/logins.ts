@@ -4,6 +4,7 @@ import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
 import { get, type View } from '../../state/view.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
+import { filePathOf } from '../../../model/services/references.ts';
 
 /** An empty `database` means any. */
 export type Login = Readonly<Record<'user' | 'password' | 'database', string>>;
@@ -53,9 +54,7 @@ function valueOf(
 ): string | undefined {
   const fromFile = (name: string): string | undefined => {
     const path = environment[`${name}_FILE`];
-    const secret = secrets.find(
-      ({ source, target = source }) => path === target || path === `/run/secrets/${target}`,
-    );
+    const secret = secrets.find((one) => path === filePathOf('secret', one));
     return secret && decoded(read(secret.source ?? ''));
   };
   return names.map((name) => environment[name] || fromFile(name)).find(Boolean);
