@@ -88,6 +88,17 @@ test.for([
   expect(world.show()).toBe('web-1 running/running');
 });
 
+test.for([
+  [{}, { mem_limit: '64000000' }, true],
+  [{ cpuset: '0' }, { cpuset: '0', restart: 'always' }, true],
+  [{}, { cpuset: '0-63' }, false],
+  [{ memswap_limit: '9000000' }, { memswap_limit: '9000000', mem_limit: '64000000' }, false],
+] as const)('from the limits %j to %j, the container stays: %s', ([before, after, isKept]) => {
+  const world = up(new World(), before);
+  const [{ id }] = tasks(world);
+  expect(tasks(up(world, after)).map((one) => one.id === id)).toEqual([isKept]);
+});
+
 test('`update` takes effect although `deploy` has the same settings', () => {
   const deploy = {
     placement: {},

@@ -9,6 +9,7 @@ import {
   withPathsOf,
 } from '../lower/project-files.ts';
 import { reloadSignal } from '../lower/reload-signal.ts';
+import { lowerResources } from '../lower/resources.ts';
 import { stableText } from './stable-text.ts';
 import { filledPathOf } from '../../model/data/file-keys.ts';
 
@@ -37,6 +38,9 @@ const limits: readonly (keyof Service)[] = [
   'memswap_limit',
   'pids_limit',
 ];
+
+/** With one of these, a node may refuse the limits. Only a new container can try them and be rolled back. */
+const riskyLimits: readonly (keyof Service)[] = ['cpu_period', 'cpu_quota', 'cpuset', 'memswap_limit'];
 
 const updatableKeys: ReadonlySet<string> = new Set([...aboutContainers, ...limits]);
 
@@ -82,5 +86,6 @@ function textOf(
     volumes,
     Object.fromEntries(files),
     ...contents,
+    riskyLimits.some((key) => key in now) ? lowerResources(spec) : null,
   ]);
 }
