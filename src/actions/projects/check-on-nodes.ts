@@ -49,7 +49,7 @@ export async function checkOnNodes(
   options: CheckOptions,
 ): Promise<Diagnostic[]> {
   const { queries } = parts;
-  const held = heldPorts(queries, deployment.project.name);
+  const held = heldPorts(queries, deployment.project);
   const deployed = new Map(queries.services(deployment.project.name).map((one) => [one.name, one.spec]));
   const nodesFor = possibleNodesAfter(options.checked, deployment.project.name);
   const questions = (

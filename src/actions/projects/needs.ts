@@ -6,7 +6,8 @@ import type { Queries } from '../../manager/queries.ts';
 import { pathOf } from '../../model/data/mount-kinds.ts';
 import { isApiSocket } from '../../model/services/docker-socket.ts';
 import { isCdiName, requestedDevicesOf } from '../../model/services/device-names.ts';
-import type { Service } from '../../model/project.ts';
+import { leavesHostNetwork } from '../../model/services/service-kinds.ts';
+import type { Project, Service } from '../../model/project.ts';
 import { publishedIps } from '../../model/published-ips.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Net } from '../../net/net.ts';
@@ -70,15 +71,21 @@ export function hostNeeds(name: string, service: Service, held: ReadonlySet<stri
 }
 
 export function heldPorts(
-  queries: Pick<Queries, 'tasksWithGuests'>,
-  projectName: string,
+  queries: Pick<Queries, 'services' | 'tasksWithGuests'>,
+  project: Project,
 ): ReadonlySet<string> {
-  return new Set(
-    queries
-      .tasksWithGuests(projectName)
-      .filter((task) => !isAtRest(task))
-      .flatMap((task) => task.ports.map((port) => `${port.protocol} ${port.hostPort}`)),
-  );
+  const published = queries
+    .tasksWithGuests(project.name)
+    .filter((task) => !isAtRest(task))
+    .flatMap((task) => task.ports.map((port) => `${port.protocol} ${port.hostPort}`));
+  const ofHostNetwork = queries.services(project.name).flatMap(({ name, spec, desired }) => {
+    const next = project.services[name] ?? spec;
+    return desired === 'running' && leavesHostNetwork(spec, next) ? (next.ports ?? []) : [];
+  });
+  return new Set([
+    ...published,
+    ...ofHostNetwork.map(({ protocol = 'tcp', published: port }) => `${protocol} ${port}`),
+  ]);
 }
 
 /** A stopped container that won't be started by itself has released its ports. */

@@ -60,7 +60,7 @@ export async function* preflight(
     .map(([name, one]): Named => [name, isOnlyCreated ? { ...one, ports: [] } : one]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
-  const held = heldPorts(queries, deployment.project.name);
+  const held = heldPorts(queries, deployment.project);
   const found = [
     ...tooManyCpus(queries, services),
     ...(await secretCertificateProblems(deployment.project, options.checked, on.clock)),

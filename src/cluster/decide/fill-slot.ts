@@ -21,6 +21,8 @@ import { isWaitedFor, startsOf } from './run-once.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
 import { isPaused, presentUpdate } from './update.ts';
+import { leavesHostNetwork } from '../../model/services/service-kinds.ts';
+import { asVersionOf } from './versions.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { get } from '../state/view.ts';
@@ -164,6 +166,8 @@ function orderFor(
   successor: TaskObject,
 ): UpdateOrder {
   if (portHoldersAwaitedBy(view, service, successor).some((one) => slot.tasks.includes(one)))
+    return 'stop-first';
+  if (slot.outdated.some((task) => leavesHostNetwork(asVersionOf(service, task).spec, service.spec)))
     return 'stop-first';
   if (
     slot.isMoving &&

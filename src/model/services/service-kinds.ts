@@ -59,3 +59,10 @@ export function networkKindOf(spec: Service | null): 'own' | 'host' | 'shared' |
   if (mode?.startsWith('service:') === true || mode?.startsWith('container:') === true) return 'shared';
   return 'own';
 }
+
+/** Whether the next version publishes ports on which the former one may still listen, in the host's network. */
+export function leavesHostNetwork(former: Service, next: Service): boolean {
+  return (
+    networkKindOf(former) === 'host' && networkKindOf(next) === 'own' && (next.ports ?? []).length > 0
+  );
+}

@@ -41,6 +41,22 @@ test('ports pass to another address, and between services', async () => {
   await expect.poll(() => page('127.0.0.1:18471')).toBe('rival\n');
 }, 120_000);
 
+test("a port passes from the host's network to `ports`", async () => {
+  const file = (more: string) => `services:
+  web:
+    image: busybox
+    stop_signal: KILL
+    command: [sh, -c, 'echo web >/home/index.html; exec httpd -f -p 18469 -h /home']
+    healthcheck: {test: "true", interval: 200ms}
+    ${more}`;
+  const app = checkout('hosted', { 'compose.yaml': file('network_mode: host') });
+  await app.ok('compose up -d --wait');
+  app.write(file("ports: ['18469:18469']"));
+  await app.ok('compose up -d --wait');
+  expect(await app.ok('compose port web 18469')).toContain(':18469');
+  expect(await page('127.0.0.1:18469')).toBe('web\n');
+}, 60_000);
+
 test('tests do not run against the version that a failed update has brought back', async () => {
   const file = (health: string) => `services:
   web: {${server('web')}, healthcheck: {test: '${health}', interval: 200ms, retries: 1}}
