@@ -68,21 +68,29 @@ export class ImageChoice {
     this.#lookups = new TagLookups(parts, { logins: options.logins ?? [], signal: options.signal });
     this.#isCluster = parts.queries.all('node').length > 1;
     this.#deployed = parts.queries.services(deployment.project.name);
-    const byName = new Map(this.#deployed.map((one) => [one.name, one]));
+    const byName = new Map<string, ServiceObject | undefined>(
+      this.#deployed.map((one) => [one.name, one]),
+    );
     const keptImages = new Set(deployment.redeploy?.keptImages);
     const { run } = deployment;
     const isRun = deployment.commit !== undefined && deployment.redeploy === undefined;
+    const started = new Map(startedServices(deployment));
     // A one-off container runs what its service runs.
-    const ofRun = byName.get(run?.of ?? '');
-    if (run !== undefined && ofRun !== undefined && keptImages.has(ofRun.name)) {
-      byName.set(run.service, ofRun);
+    if (run?.of != null && keptImages.has(run.of)) {
+      byName.set(run.service, byName.get(run.of));
       keptImages.add(run.service);
     }
-    this.#choices = startedServices(deployment).flatMap(([serviceName, spec]) => {
+    // A new service runs the build that is deployed, because a failed or undone one may have the tag.
+    const built = this.#deployed.filter(
+      ({ name, spec }) => spec.build !== undefined && (keptImages.has(name) || !started.has(name)),
+    );
+    this.#choices = [...started].flatMap(([serviceName, spec]) => {
       const { image: reference, platform } = spec;
       if (reference === undefined) return [];
       const name = { reference, ...(platform === undefined ? {} : { platform }) };
-      const service = [byName.get(serviceName)].find((one) => one !== undefined && hasName(one, name));
+      const service = [byName.get(serviceName), ...(keptImages.has(serviceName) ? built : [])].find(
+        (one) => one !== undefined && hasName(one, name),
+      );
       const policy = isPullDue(spec, deployment.options, parts)
         ? 'always'
         : pullPolicyOf(spec, deployment.options);

@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { laptopOf } from './laptop.ts';
 import { useWorld } from './use-world.ts';
@@ -73,6 +75,22 @@ test('a run says when the volume of `volume add` hides a change of the same size
   expect(await app.ok('deploy')).not.toContain('/data, but');
   app.write({ price: '20' });
   expect(await app.ok('deploy')).toContain('has changed files in /data, but');
+});
+
+test('after a rollback, a new service with the name of a built image runs the code that serves', async () => {
+  const app = laptopOf(world, 'app', {
+    'compose.yaml': `services:
+  web: {build: ., stop_signal: KILL}
+  tool: {image: app-web, profiles: [tools], command: cat /page}`,
+    Dockerfile: 'FROM busybox\nCOPY page /\nCMD ["sleep", "1d"]',
+    page: 'good',
+  });
+  await app.ok('deploy');
+  app.write({ page: 'bad' });
+  await app.ok('deploy');
+  await app.ok('rollback');
+  rmSync(join(app.dir, 'compose.yaml'));
+  expect(await app.ok('compose -p app run --rm -T tool')).toContain('good');
 });
 
 test('a run shows the mistake in an initial script that a restart has skipped', async () => {
