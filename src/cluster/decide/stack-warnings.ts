@@ -1,13 +1,15 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
-import type { Deployment } from '../../model/deployment.ts';
+import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
+import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { deployedServices, get, revisionsOfProject, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
+import { intentOf } from './harms/intent.ts';
 import { hasAnonymousVolumes, isOverlapping } from './locations/mounts.ts';
 import { problem } from './stack-objects.ts';
 
@@ -92,6 +94,25 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
       : 'if you removed or renamed the service, run the command again with --remove-orphans',
     path: 'services',
   });
+}
+
+/** A run removes the services that its files lack, but not those of an inactive profile, which may run on purpose. */
+export function inactiveWarnings(view: View, deployment: PreparedDeployment): Diagnostic[] {
+  const { project, disabledServices = [] } = deployment;
+  const names = deployedServices(view, project.name)
+    .filter(({ name, desired }) => desired === 'running' && disabledServices.includes(name))
+    .filter(({ id, spec }) => hasTriggers(spec) || tasksOfService(view, id).some(isAlive))
+    .map((one) => one.name);
+  if (names.length === 0 || !['code', 'settings'].includes(intentOf(deployment))) return [];
+  return [
+    problem({
+      severity: 'warning',
+      code: 'CLUSTER_ORPHANS',
+      message: `these services have no active profile, so they keep running in their former version: ${names.join(', ')}`,
+      hint: `to remove them: flotilla compose -p ${project.name} down ${names.join(' ')}`,
+      path: 'services',
+    }),
+  ];
 }
 
 /** `service create` has made an application of this name, which now gets a compose file. */

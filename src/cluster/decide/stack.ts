@@ -50,6 +50,7 @@ import {
 import { fileKeysOf, type Ids, imagesOf, volumeKeysOf } from './stack-refs.ts';
 import {
   adoptionWarnings,
+  inactiveWarnings,
   freshVolumeWarnings,
   orphanWarning,
   renamedVolumeWarnings,
@@ -244,6 +245,7 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
     ...harms,
+    ...inactiveWarnings(view, deployment),
     ...adoptionWarnings(view, deployment),
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
