@@ -195,12 +195,15 @@ function djangoServer(folder: Folder, options: RecipeOptions): Server | null {
 }
 
 /** Warns that nothing serves Django's uploads. They may be private, so the user decides. */
-function unservedUploads(settings: string, { owner, variables = [] }: RecipeOptions): string[] {
+function unservedUploads(
+  settings: string,
+  { variablesOf = 'APP', variables = [] }: RecipeOptions,
+): string[] {
   const name = 'DJANGO_PUBLIC_MEDIA';
   if (!/^MEDIA_ROOT\b/m.test(settings) || variables.includes(name)) return [];
   return [
     "with DEBUG off, Django's static() no longer serves the uploads in MEDIA_ROOT. If every visitor may " +
-      `download them: flotilla env set ${owner ?? 'APP'} ${name}=1; the value 0 only ends this warning`,
+      `download them: flotilla env set ${variablesOf} ${name}=1; the value 0 only ends this warning`,
   ];
 }
 

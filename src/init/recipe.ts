@@ -58,6 +58,8 @@ export type GenerateOptions = AppOptions & {
   readonly mounted?: readonly string[];
   /** The application on the server. */
   readonly owner?: string;
+  /** The words after `flotilla env set` that select its variables, such as `shop --for previews`. */
+  readonly variablesOf?: string;
   /** The command that gives these flags. */
   readonly suggest: (flags: string) => string;
 };

@@ -25,6 +25,7 @@ export async function run(
     file = [],
     inContainer = null,
     changedOptions = [],
+    variablesOf = undefined,
     ...options
   } = {},
 ) {
@@ -56,7 +57,7 @@ export async function run(
   };
   const steps = withComposeFile(
     { cwd, env: {}, projectName: 'shop', variables, override, file },
-    { owner: 'shop', top: sourceFolder(cwd), options, changedOptions, client },
+    { owner: 'shop', variablesOf, top: sourceFolder(cwd), options, changedOptions, client },
   );
   let [step, warnings, notes] = [await steps.next(), '', ''];
   for (; !step.done; step = await steps.next())

@@ -147,3 +147,9 @@ test('the warning about a key stays until the service gets the stored variable',
   expect((await run(withService({}), { variables })).warnings).toContain('`env_file: .env`');
   expect((await run(withService({ env_file: '.env' }), { variables })).warnings).toBe('');
 });
+
+test("the hints of a preview leave production's variables alone", async () => {
+  const files = { ...server, 'example.env': 'MAIL=a', 'c.py': "SECRET_KEY = os.getenv('KEY', 'dev')" };
+  const { warnings } = await run(files, { variablesOf: 'shop --for previews' });
+  expect(warnings.match(/env set \S+ \S+/g)).toEqual(['env set shop --for', 'env set shop --for']);
+});

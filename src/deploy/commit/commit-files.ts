@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import type { Client } from '../../api/client.ts';
 import { readRevision } from '../../api/revisions.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import { AppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { newestEdition } from '../../init/editions.ts';
@@ -24,6 +25,7 @@ import { withSettledOptions } from './settle-options.ts';
 type Asking = {
   /** The application that has the settings of the repository. */
   readonly owner: string;
+  readonly variablesOf?: RunOptions['variablesOf'];
   /** The files of the checkout. */
   readonly top: Folder;
   readonly client: Client<unknown>;
@@ -45,10 +47,11 @@ export async function* withComposeFile(source: ProjectSource, asking: Asking): R
 }
 
 function runOptionsOf(asking: Asking): RunOptions {
-  const { owner, top, options } = asking;
+  const { owner, variablesOf = owner, top, options } = asking;
   return {
     ...options,
     owner,
+    variablesOf,
     top,
     edition: newestEdition,
     suggest: (flags: string): string => optionCommand(asking, flags),
@@ -119,9 +122,13 @@ async function* findFiles(
   }
   // With --dir, only a file with a usual name in that very directory counts.
   const usual = chooseFiles(`/${dir}`, new Set(top.names(dir)))?.files.slice(0, 1) ?? [];
+  // After a `deploy` in a subdirectory, a push has the same file under a longer path.
+  const pushed = `${asking.uploadedDir ?? ''}${running}`;
+  const isSameFile =
+    found.includes(pushed) && configFiles.filter((one) => one !== overridePath).length === 1;
   const file = chooseFile(given.dir === undefined ? found : usual.map((one) => one.slice(1)), {
     ...asking,
-    running,
+    running: isSameFile ? pushed : running,
   });
   if (file === null) return yield* generating;
   yield {
@@ -199,16 +206,15 @@ export function chooseFile(
   if (isFree && first === undefined) return null;
   const isUsual = chooseFiles('/', new Set([basename(first ?? '')])) !== undefined;
   if (isFree && isUsual && second === undefined) return first ?? null;
-  const message = 'the project has no compose file at its top';
   throw new AppError({
     code: 'CLI_NO_COMPOSE_FILE',
     ...(first === undefined
       ? {
-          message: `${message}, but ${owner} runs from ${running}`,
-          hint: 'pull or commit that file again, or write a new one with flotilla init',
+          message: `the project has no compose file, but ${owner} runs from ${running}`,
+          hint: `pull or commit that file again, or generate one: ${optionCommand({ owner, isUpload }, '--file none')}`,
         }
       : {
-          message: `${message}, but it has ${found.slice(0, 5).join(', ')}`,
+          message: `the project has no compose file at its top, but it has ${found.slice(0, 5).join(', ')}`,
           hint:
             `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${shellWord(first)}`)}` +
             (isFree ? '; to generate one instead, give --dir .' : ''),

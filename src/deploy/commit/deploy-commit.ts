@@ -51,8 +51,14 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const parent = isPreview(projectName, job.variables) ? parentInName(projectName) : null;
   const { client } = access;
   const top = sourceFolder(dir);
-  const source = yield* withComposeFile(checkout, { ...job, top, owner: parent ?? projectName, client });
   const owner = parent === null ? projectName : `${parent} --for previews`;
+  const source = yield* withComposeFile(checkout, {
+    ...job,
+    top,
+    owner: parent ?? projectName,
+    variablesOf: owner,
+    client,
+  });
   const loaded = yield* loadCheckout(source, [], { owner, client });
   yield* describeProject({ ...job, owner: parent ?? projectName }, loaded, client);
   for (const name of job.formerTests ?? [])

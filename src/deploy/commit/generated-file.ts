@@ -170,11 +170,11 @@ export function variablesIn(compose: string): string[] {
 export function dotenvWarnings(
   top: Folder,
   known: readonly string[],
-  { dir = '.', owner }: RunOptions,
+  { dir = '.', variablesOf = 'APP' }: RunOptions,
 ): string[] {
   const unknownIn = (place: Folder, path: string | undefined): string[] =>
     [...dotenvIn(place, path).keys()].filter((name) => !known.includes(name));
-  const set = `flotilla env set ${owner} KEY=VALUE`;
+  const set = `flotilla env set ${variablesOf} KEY=VALUE`;
   const committed = ['.env', ...(dir === '.' ? [] : [`${dir}/.env`])].flatMap((path) => {
     const names = unknownIn(top, path);
     const keys = names.some(isSecretName) ? ' Every reader of the repository knows these keys.' : '';

@@ -1,7 +1,7 @@
 import { type Folder, pathsIn, type RecipeOptions, sourcesIn } from '../recipe.ts';
 import { isRecord, parseJson, textMapIn } from '../../base/record.ts';
 
-export type SourceFacts = Pick<RecipeOptions, 'variables' | 'owner'> & {
+export type SourceFacts = Pick<RecipeOptions, 'variables' | 'variablesOf'> & {
   /** Whether the service would get a stored variable. Missing: it gets them all. */
   readonly isPassed?: (name: string) => boolean;
 };
@@ -35,7 +35,7 @@ const keyInSource = new RegExp(
 /** Warns of signing keys in the sources, unless a variable replaces them. */
 export function keysInSources(
   folder: Folder,
-  { variables = [], owner = 'APP', isPassed }: SourceFacts,
+  { variables = [], variablesOf = 'APP', isPassed }: SourceFacts,
 ): string[] {
   const isReplaced = variables.includes('DJANGO_SECRET_KEY');
   const found = productionSources(folder).flatMap(({ path, text }) =>
@@ -50,7 +50,7 @@ export function keysInSources(
           : `store a random ${variable}`;
       return (
         `${path}:${text.slice(0, index).split('\n').length} has a secret key, with which every reader of the ` +
-        `repository could forge sessions; ${fix} with flotilla env set ${owner} --secret ` +
+        `repository could forge sessions; ${fix} with flotilla env set ${variablesOf} --secret ` +
         `${variable ?? 'KEY'}="$(openssl rand -hex 24)"` +
         (isPassed?.(variable ?? '') === false
           ? '; and give the service `env_file: .env` in the compose file or the override file'

@@ -18,7 +18,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(async () => {
   server?.close();
-  for (const app of ['shop', 'blog', 'part', 'site'])
+  for (const app of ['shop', 'blog', 'part', 'site', 'office'])
     await world.run(`app rm --force -p ${app}`.split(' '));
 }, 90_000);
 
@@ -96,6 +96,22 @@ test("a push does not replace the application of a subdirectory with the reposit
   const [hint] = /git update [^;]*/.exec(await type('.', 'git logs --follow part', 1));
   for (const line of [hint, 'git sync part']) await type('.', line);
   expect(await who('part')).toBe('part');
+});
+
+test('a push takes the file of the subdirectory that was deployed, and `deploy` still works there', async () => {
+  const { url, push } = await server.repository('apps');
+  await push({
+    'apps/office/compose.dev.yaml': fileOf({ web: idle('laptop') }),
+    'apps/office/compose.yaml': fileOf({ web: idle('office') }),
+  });
+  for (const line of [
+    'deploy -p office',
+    `git add office ${url} --poll 0`,
+    'git logs --follow office',
+    'deploy',
+  ])
+    await type('apps/apps/office', line);
+  expect(await who('office')).toBe('office');
 });
 
 test("a generated application only changes to a subdirectory's compose file that builds it", async () => {
