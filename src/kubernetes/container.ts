@@ -1,6 +1,6 @@
 import type { JsonRecord } from '../base/record.ts';
 import type { Hook, Service } from '../model/project.ts';
-import { imageNameOf } from '../model/services/names.ts';
+import { capabilityOf, imageNameOf } from '../model/services/names.ts';
 import { type Conversion, type Path, secondsOf, unlessEmpty, type Workload } from './conversion.ts';
 import { literal, variablesOf } from './variables.ts';
 
@@ -121,7 +121,7 @@ function securityOf(workload: Workload, rights: Rights, path: Path): JsonRecord 
       "Kubernetes takes only numbers: instead of a name, the image's user or group applies",
     );
   const capabilities = (names: readonly string[] = []): string[] | undefined =>
-    unlessEmpty(names.map((one) => one.toUpperCase().replace(/^CAP_/, '')));
+    unlessEmpty(names.map(capabilityOf));
   return unlessEmpty({
     runAsUser: idOf(parts[0] ?? ''),
     runAsGroup: idOf(parts[1] ?? ''),

@@ -135,3 +135,13 @@ test.for([
   const { secrets } = read(read(bare, false, ['--secret', 'key']), true, ['--secret-add', value]);
   expect(secrets.map((one) => `${one.source} ${one.target}`)).toEqual(expected);
 });
+
+test('--cap-add takes a drop back, and another log driver has none of the former options', () => {
+  const before = read(
+    bare,
+    false,
+    '--cap-drop cap_chown --log-driver local --log-opt max-size=1m'.split(' '),
+  );
+  const after = read(before, true, '--cap-add CHOWN --log-driver syslog'.split(' '));
+  expect([after.cap_drop, after.logging]).toEqual([[], { driver: 'syslog' }]);
+});

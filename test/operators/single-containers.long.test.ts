@@ -100,6 +100,15 @@ test("`service update --secret-add` says when a key of the stack's file hides a 
   );
 });
 
+test('`service update --rollback` names the flags that it ignores', async () => {
+  const { run, write } = await published();
+  write({ web: { image } });
+  await run(deploy);
+  await run('service update --env-add A=1 app_web');
+  expect(await run('service update --rollback --env-add A=2 app_web')).toContain('have no effect');
+  expect(await run('service update --rollback app_web')).not.toContain('have no effect');
+});
+
 test('a second file of a stack leaves the other services on their network, and calls them no orphans', async () => {
   const { run, write, ids } = await published();
   write({ db: { image } });

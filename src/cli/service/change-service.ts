@@ -55,7 +55,14 @@ export const updateCommand: Definition = defineCommand('service update', runUpda
 async function runUpdate({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   const service = await findService(client, names[0] ?? '');
-  if (options['rollback'] === true) return rollBack(context, service, options);
+  if (options['rollback'] === true) {
+    const { spec } = await readService(client, service);
+    if (!isEqual((await withChange(context, service, options)).spec, spec))
+      await context.err.write(
+        'warning: with --rollback, flags that change the service have no effect\n',
+      );
+    return rollBack(context, service, options);
+  }
   await change(context, options, async function* (signal) {
     // The flags say what to change, so they also apply to a definition that somebody else has just stored.
     let forceRecreate = options['force'] === true;

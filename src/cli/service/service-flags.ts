@@ -8,6 +8,7 @@ import { readPairs } from '../read-pairs.ts';
 import { declareRefused, type RefusedFlags } from '../refuse-flags.ts';
 import { listFlags } from './list-flags.ts';
 import { singleFlags, switchFlags } from './single-flags.ts';
+import { capabilityOf } from '../../model/services/names.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -90,6 +91,11 @@ export function withFlags(
   }
   const [capAdd, capDrop] = [textList(options['capAdd']), textList(options['capDrop'])];
   const logOptions = textList(options['logOpt']);
+  // A dropped capability wins over an added one.
+  const stillDropped = next.cap_drop?.filter(
+    (one) => !capAdd.map(capabilityOf).includes(capabilityOf(one)),
+  );
+  if (stillDropped !== undefined) next = { ...next, cap_drop: stillDropped };
   return {
     ...next,
     ...(capAdd.length === 0 ? {} : { cap_add: [...new Set([...(next.cap_add ?? []), ...capAdd])] }),

@@ -37,7 +37,7 @@ export const singleFlags: readonly SingleFlag[] = [
     oom_score_adj: Number(value),
   })),
   plain('--log-driver <string>', 'Logging driver for service', (driver, { logging }) => ({
-    logging: { ...logging, driver },
+    logging: driver === logging?.driver ? { ...logging, driver } : { driver },
   })),
   ofDeploy('--replicas <uint>', 'Number of tasks', (value) => ({
     replicas: wholeOf('replicas', value),

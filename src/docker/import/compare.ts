@@ -7,6 +7,7 @@ import { Settings } from '../settings.ts';
 import { type Details, ownLabels } from './describe.ts';
 import { type Container, isGeneratedName } from './inventory.ts';
 import { filePathOf } from '../../model/services/references.ts';
+import { capabilityOf } from '../../model/services/names.ts';
 
 /** A key of a service, what Docker would make of the files, and what the container has. */
 type Field = readonly [key: string, wanted: unknown, actual: unknown];
@@ -171,8 +172,7 @@ function healthFields({ service: { healthcheck: wanted = {} }, config, image }: 
 function hostFields({ service, container, config, host }: Compared): Field[] {
   const given: Readonly<Record<string, unknown>> = service;
   const actual = (name: string): unknown => host.value(name) ?? config.value(name);
-  const capabilities = (names?: readonly string[]): string[] =>
-    setOf(names?.map((one) => one.toUpperCase().replace(/^CAP_/, '')));
+  const capabilities = (names?: readonly string[]): string[] => setOf(names?.map(capabilityOf));
   // Docker has the content of a seccomp profile, and adds labels by itself.
   const options = (all: readonly string[] = []): string[] =>
     setOf(

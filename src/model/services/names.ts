@@ -43,3 +43,8 @@ export function imageNameOf(project: Project, name: string): string {
 export function volumeLabelsOf(projectName: string, key: string): Readonly<Record<string, string>> {
   return { 'com.docker.compose.project': projectName, 'com.docker.compose.volume': key };
 }
+
+/** `cap_chown` → `CHOWN`. */
+export function capabilityOf(name: string): string {
+  return name.toUpperCase().replace(/^CAP_/, '');
+}

@@ -108,7 +108,7 @@ export function serviceChange(drawing: Drawing, version: number): Step {
       `--network-rm ${stack}_${pick(random, ['back', 'default'])}`,
       `--secret-rm ${stack}_token`,
       `--config-rm ${stack}_settings`,
-      `--secret-add source=${stack}_token,target=token`,
+      `--secret-add source=${stack}_token,target=${pick(random, ['token', 'copy'])}`,
       `--config-add source=${stack}_settings,target=/settings`,
     ]),
   ]);
