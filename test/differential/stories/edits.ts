@@ -307,7 +307,8 @@ export function* breakage(drawing: Drawing, version: number): Generator<Step, st
       if (one !== name) yield `set ${one}.environment.VERSION ${version}`;
   const image = valueAt(drawing, name, 'image');
   const isLate = drawing.kind === 'swarm' && valueAt(drawing, name, 'deploy.replicas') === 2;
-  if (chance(random, 55)) yield `set ${name}.environment.VERSION ${isLate ? 'slowcrash' : how}`;
+  if (drawing.kind === 'compose' && chance(random, 8)) yield `set ${name}.cpuset 0-999`;
+  else if (chance(random, 55)) yield `set ${name}.environment.VERSION ${isLate ? 'slowcrash' : how}`;
   else if (isBuilt(drawing, name)) yield `write src/version ${pick(random, [how, 'unbuildable'])}`;
   else yield image === 'latest' ? `tag ${how}` : `set ${name}.image ${pick(random, [how, 'missing'])}`;
   return name;
@@ -318,7 +319,8 @@ export function* repair({ workspace }: Drawing, version: number): Generator<Step
   const { model, files } = checkoutOf(workspace);
   if (isBroken(workspace.tag)) yield `tag ${version}`;
   if (isBroken(files['src/version'])) yield `write src/version ${version}`;
-  for (const [name, { image, environment }] of Object.entries<any>(model.services)) {
+  for (const [name, { image, environment, cpuset }] of Object.entries<any>(model.services)) {
+    if (cpuset !== undefined) yield `unset ${name}.cpuset`;
     if (isBroken(`${image}`)) yield `set ${name}.image 1`;
     if (isBroken(`${environment?.VERSION}`)) yield `set ${name}.environment.VERSION ${version}`;
   }
