@@ -45,5 +45,5 @@ export function useCheckouts(take: (world: World) => void) {
   }
   const idOf = async (name: string) =>
     (await world.run(['ps', '-q', '--filter', `name=${name}$`])).stdout.trim();
-  return { checkout, idOf };
+  return { checkout, idOf, used };
 }

@@ -9,7 +9,7 @@ import { home, type World } from './world.ts';
 
 // Everyday commands of Compose, with the results that they have in Docker.
 let world: World;
-const { checkout, idOf } = useCheckouts((made) => void (world = made));
+const { checkout, idOf, used } = useCheckouts((made) => void (world = made));
 
 test('ports pass to another address, and between services', async () => {
   const check = 'healthcheck: {test: "true", interval: 200ms}';

@@ -7,7 +7,7 @@ import { home, type World } from './world.ts';
 
 // Everyday commands of Swarm, with the results that they have in Docker.
 let world: World;
-const { checkout, idOf } = useCheckouts((made) => void (world = made));
+const { checkout, idOf, used } = useCheckouts((made) => void (world = made));
 
 const stack = {
   'compose.yaml': `services:
