@@ -153,6 +153,11 @@ test.for([
   ['a list of keys', (password) => ({ DSN: `host=db user=web password=${password}` }), ['web:new:']],
   ['a variable beside a URL', (KEY) => ({ URL: 'pg://web@db/x', KEY }), ['web:new:']],
   ['the same login at another host', (password) => withAccount(password, { DB_HOST: 'other' }), []],
+  [
+    'the host, beside a value that looks like one',
+    (password) => withAccount(password, { DB_HOST: password === 'old' ? 'db' : 'other', DB_NAME: 'db' }),
+    [],
+  ],
   ['the same login without a host', (KEY) => ({ MINIO_ROOT_USER: 'web', KEY }), []],
   ['a variable without a user', (KEY) => ({ KEY }), []],
   ['a copy of a password that stays', (password) => withAccount(password, { PASSWORD: 'old' }), []],

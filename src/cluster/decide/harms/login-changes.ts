@@ -55,11 +55,9 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const nextName = nextServer ?? service.name;
     const spec = next.get(nextName);
     if (task === undefined || spec === undefined) return [];
-    const clients = clientsOf(change).filter(({ name, known, texts }) => {
-      const isLeaving =
-        namesHost(known, service.name) && !namesHost(texts, service.name) && !namesHost(texts, nextName);
-      return name !== nextName && !isLeaving;
-    });
+    const clients = clientsOf(change).filter(
+      (one) => one.name !== nextName && !isLeaving(one, { host: service.name, nextHost: nextName }),
+    );
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     // Another server may have the same login, so only the host says which one a client means.
@@ -108,6 +106,19 @@ function hasSetup(
       texts.some(isWorkingLogin) || !texts.some((one) => hasPassword(one, after.password));
     return reachesServer && (isSameAccount || hasOwnLogin);
   });
+}
+
+/** Whether a client moves to another server. A value that stays, such as `DB_TYPE=postgres`, may be no host. */
+function isLeaving(
+  { known, texts, gained, values: [present, next] }: Client,
+  { host, nextHost }: { readonly host: string; readonly nextHost: string },
+): boolean {
+  const namesServer = (some: readonly string[]): boolean =>
+    namesHost(some, host) || namesHost(some, nextHost);
+  const hasOtherHost = [...present].some(
+    ([key, value]) => namesHost([value], host) && !namesServer([next.get(key) ?? value]),
+  );
+  return namesHost(known, host) && !namesServer(hasOtherHost ? gained : texts);
 }
 
 /** Whether a text has this host: as its whole value, as a word, or as the host of a URL. */
