@@ -227,16 +227,21 @@ export function lastOfBranch(runs: readonly GitRun[]): GitRun | undefined {
   );
 }
 
-/** The run that polling asks for when the branch has this commit; null if there is nothing to do. */
+/**
+ * The run that polling asks for when the branch has this commit; null if there is nothing to do. `rolledBackMs`: the
+ * time of the last rollback, which overrules earlier requests.
+ */
 export function requestAfterPoll(
   runs: readonly GitRun[],
   commit: string,
+  rolledBackMs: number = -Infinity,
 ): Omit<RunRequest, 'createdMs'> | null {
   const newest = runs.find(isOfRepository);
   const known = newest !== undefined && !isFinished(newest) ? newest : lastOfBranch(runs);
   // Only this run knows that somebody has asked for a tag, or for the same commit again.
   const [last] = runs;
-  if (last?.ending === 'unreachable' && isForced(last)) return { trigger: last.trigger, ref: last.ref };
+  if (last?.ending === 'unreachable' && isForced(last) && last.createdMs > rolledBackMs)
+    return { trigger: last.trigger, ref: last.ref };
   const isKnown = known !== undefined && (known.tip ?? known.commit ?? commit) === commit;
   return isKnown ? null : { trigger: 'poll', commit };
 }

@@ -1,3 +1,4 @@
+import { revisionsOfProject } from '../../cluster/state/view.ts';
 import { messageOf } from '../../base/app-error.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
 import type { Controller, Due, Term } from '../../manager/runner.ts';
@@ -223,10 +224,17 @@ export class GitRunner {
         tags ? (await lookAtTags(this.#parts, one, { project, source })).commit : one.tip(),
     );
     if (commit === undefined || !mayDeploy) return;
-    const isNew = requestAfterPoll(this.#runsOf(project), commit) !== null;
+    const rollback = revisionsOfProject(queries.view(), project).find(
+      (one) => one.deployment?.restores !== undefined,
+    );
+    const isNew = requestAfterPoll(this.#runsOf(project), commit, rollback?.createdMs) !== null;
     if (!isNew && knownHosts === (source.knownHosts ?? '')) return;
     await manager.records.edit((table) => {
-      const request = requestAfterPoll(table.get(runRecords, project) ?? [], commit);
+      const request = requestAfterPoll(
+        table.get(runRecords, project) ?? [],
+        commit,
+        rollback?.createdMs,
+      );
       const isPaused = table.get(pauseRecords, project) !== null;
       if (noteServer(table, { project, source, knownHosts }) && request !== null && !isPaused)
         requestRun(table, project, { ...request, createdMs: clock.nowMs() });

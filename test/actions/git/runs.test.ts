@@ -63,6 +63,14 @@ test.for([
   expect(requestAfterPoll(listed(runs), tip)).toEqual(expected);
 });
 
+test('polling repeats a sync that could not fetch, unless a rollback has followed', () => {
+  const runs = listed([
+    { state: 'failed', ending: 'unreachable', trigger: 'sync', createdMs: 5 },
+    deployed,
+  ]);
+  expect([4, 6].map((ms) => requestAfterPoll(runs, 'a', ms)?.trigger)).toEqual(['sync', undefined]);
+});
+
 test('a request for a tag does not join one for the branch, and an open run is never forgotten', () => {
   const waiting = withRequest([], { trigger: 'push', commit: 'a', createdMs: 0 });
   const both = withRequest(waiting, { trigger: 'sync', ref: 'v1', createdMs: 1 });
