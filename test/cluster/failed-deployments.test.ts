@@ -135,14 +135,17 @@ describe('the port of a sibling', () => {
 test.for([
   ['a push', { commit: 'abc' }, ['CLUSTER_ORPHANS']],
   ['`compose up`', {}, []],
-])('a service that has got an inactive profile stays after %s', ([, more, codes]) => {
-  const world = worldWith();
-  up(world, { web: service(), admin: service() });
-  const given = { ...file({ web: service() }), disabledServices: ['admin'], ...more };
-  const { diagnostics } = world.up({ ...given, options: { ...given.options, removeOrphans: true } });
-  expect(diagnostics.map((one) => one.code)).toEqual(codes);
-  expect(world.task('shop-admin-1').desired).toBe('running');
-});
+])(
+  'a service that has got an inactive profile stays after %s',
+  ([, more, codes]: [string, any, string[]]) => {
+    const world = worldWith();
+    up(world, { web: service(), admin: service() });
+    const given = { ...file({ web: service() }), disabledServices: ['admin'], ...more };
+    const { diagnostics } = world.up({ ...given, options: { ...given.options, removeOrphans: true } });
+    expect(diagnostics.map((one) => one.code)).toEqual(codes);
+    expect(world.task('shop-admin-1').desired).toBe('running');
+  },
+);
 
 test('a one-off container does not wait for a stopped service of a stack, and removes none as an orphan', () => {
   const world = worldWith();

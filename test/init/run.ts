@@ -25,7 +25,7 @@ export async function run(
     file = [],
     inContainer = null,
     changedOptions = [],
-    variablesOf = undefined,
+    variablesOf = 'shop',
     ...options
   } = {},
 ) {
