@@ -158,6 +158,11 @@ test.for([
     (password) => withAccount(password, { DB_HOST: password === 'old' ? 'db' : 'other', DB_NAME: 'db' }),
     [],
   ],
+  [
+    'the password at another host, whose user has the name of the server',
+    (password) => withAccount(password, { DB_HOST: 'other', DB_USER: 'db' }),
+    [],
+  ],
   ['the same login without a host', (KEY) => ({ MINIO_ROOT_USER: 'web', KEY }), []],
   ['a variable without a user', (KEY) => ({ KEY }), []],
   ['a copy of a password that stays', (password) => withAccount(password, { PASSWORD: 'old' }), []],

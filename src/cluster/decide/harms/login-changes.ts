@@ -62,7 +62,7 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     // Another server may have the same login, so only the host says which one a client means.
     const ofClients = clients
-      .filter(({ texts }) => [service.name, nextName].some((host) => namesHost(texts, host)))
+      .filter((one) => [service.name, nextName].some((host) => connectsTo(one, host)))
       .flatMap((one) => newLoginsOf(one, [service.name, nextName]))
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
     const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
@@ -106,6 +106,13 @@ function hasSetup(
       texts.some(isWorkingLogin) || !texts.some((one) => hasPassword(one, after.password));
     return reachesServer && (isSameAccount || hasOwnLogin);
   });
+}
+
+/** Whether a client's next version has this host. A bare name only counts if its variable asks for a host. */
+function connectsTo({ values: [, next] }: Client, host: string): boolean {
+  return [...next].some(([key, value]) =>
+    value === host ? /host|server|addr|^\d+$/i.test(key) : namesHost([value], host),
+  );
 }
 
 /** Whether a client moves to another server. A value that stays, such as `DB_TYPE=postgres`, may be no host. */
