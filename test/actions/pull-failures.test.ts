@@ -39,7 +39,7 @@ test.for([
 });
 
 test('`up` shows the reason of a failed pull once', async () => {
-  const queries = { all: () => [], tasksWithGuests: () => [] } as unknown as Queries;
+  const queries = { all: () => [], services: () => [], tasksWithGuests: () => [] } as unknown as Queries;
   const net = { checkPortsFree: async () => undefined } as unknown as Net;
   const application = deployment({ web: service({ image: 'none' }), db: service({ image: 'nothing' }) });
   const { signal } = new AbortController();

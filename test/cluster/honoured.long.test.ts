@@ -91,7 +91,7 @@ async function fetched(fields: Partial<Service>): Promise<string[]> {
       engine,
       clock: { nowMs: () => 1e12 },
       net: createFakeNet(),
-      queries: { tasksWithGuests: () => [], all: () => [] } as never,
+      queries: { tasksWithGuests: () => [], services: () => [], all: () => [] } as never,
     },
     deployment({ web: service(fields) }),
     { signal: AbortSignal.timeout(5000) },

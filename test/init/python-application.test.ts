@@ -43,7 +43,9 @@ test("Django's uploads get a warning until the user has decided whether they are
     'manage.py': "('DJANGO_SETTINGS_MODULE', 'a.settings')",
     'a/settings.py': 'MEDIA_ROOT = "m"',
   };
-  expect(made(files, { owner: 'shop' }).warnings.join()).toContain('env set shop DJANGO_PUBLIC_MEDIA=1');
+  expect(made(files, { variablesOf: 'shop' }).warnings.join()).toContain(
+    'env set shop DJANGO_PUBLIC_MEDIA=1',
+  );
   expect(made(files, { variables: ['DJANGO_PUBLIC_MEDIA'] }).warnings).toEqual([]);
 });
 

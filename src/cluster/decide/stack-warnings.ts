@@ -101,6 +101,8 @@ export function inactiveWarnings(view: View, deployment: PreparedDeployment): Di
   const { project, disabledServices = [] } = deployment;
   const names = deployedServices(view, project.name)
     .filter(({ name, desired }) => desired === 'running' && disabledServices.includes(name))
+    // A tool that was started with its profile, and has none of the project's code, misses nothing.
+    .filter(({ spec }) => spec.profiles === undefined || spec.build !== undefined)
     .filter(({ id, spec }) => hasTriggers(spec) || tasksOfService(view, id).some(isAlive))
     .map((one) => one.name);
   if (names.length === 0 || !['code', 'settings'].includes(intentOf(deployment))) return [];
