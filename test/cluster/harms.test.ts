@@ -163,6 +163,7 @@ test.for([
     (password) => withAccount(password, { DB_HOST: 'other', DB_USER: 'db' }),
     [],
   ],
+  ['a host under another name', (KEY) => ({ POSTGRES_SEEDS: 'db', DB_USER: 'web', KEY }), ['web:new:']],
   ['the same login without a host', (KEY) => ({ MINIO_ROOT_USER: 'web', KEY }), []],
   ['a variable without a user', (KEY) => ({ KEY }), []],
   ['a copy of a password that stays', (password) => withAccount(password, { PASSWORD: 'old' }), []],

@@ -55,15 +55,17 @@ export function loginChangesOf(change: ComparedChange): LoginChange[] {
     const nextName = nextServer ?? service.name;
     const spec = next.get(nextName);
     if (task === undefined || spec === undefined) return [];
-    const clients = clientsOf(change).filter(
-      (one) => one.name !== nextName && !isLeaving(one, { host: service.name, nextHost: nextName }),
-    );
+    const hosts = [service.name, nextName];
+    const clients = clientsOf(change).filter(({ name, values: [before, after] }) => {
+      const isLeaving = connectsTo(before, [service.name]) && !connectsTo(after, hosts);
+      return name !== nextName && !isLeaving;
+    });
     const versions = [storedSettings(view, service), nextSettings(change, nextName, spec)] as const;
     const ofServer = byServerVariables(change, database.login, { versions, clients });
     // Another server may have the same login, so only the host says which one a client means.
     const ofClients = clients
-      .filter((one) => [service.name, nextName].some((host) => connectsTo(one, host)))
-      .flatMap((one) => newLoginsOf(one, [service.name, nextName]))
+      .filter(({ values: [, after] }) => connectsTo(after, hosts))
+      .flatMap((one) => newLoginsOf(one, hosts))
       .filter(({ after }) => ofServer.every((one) => one.after.password !== after.password));
     const passwords = database.login.accounts.map((one) => loginOf(versions[0], one).password);
     return [...ofServer, ...merged(ofClients)].map((one, index) => ({
@@ -108,24 +110,14 @@ function hasSetup(
   });
 }
 
-/** Whether a client's next version has this host. A bare name only counts if its variable asks for a host. */
-function connectsTo({ values: [, next] }: Client, host: string): boolean {
-  return [...next].some(([key, value]) =>
-    value === host ? /host|server|addr|^\d+$/i.test(key) : namesHost([value], host),
-  );
-}
+/** Variables whose value is no host, although it may be the name of a service, as in `DB_TYPE=postgres`. */
+const noHost =
+  /(?:user|(?<!host_?)name|database|_db|type|connection|driver|client|engine|adapter|dialect)$/i;
 
-/** Whether a client moves to another server. A value that stays, such as `DB_TYPE=postgres`, may be no host. */
-function isLeaving(
-  { known, texts, gained, values: [present, next] }: Client,
-  { host, nextHost }: { readonly host: string; readonly nextHost: string },
-): boolean {
-  const namesServer = (some: readonly string[]): boolean =>
-    namesHost(some, host) || namesHost(some, nextHost);
-  const hasOtherHost = [...present].some(
-    ([key, value]) => namesHost([value], host) && !namesServer([next.get(key) ?? value]),
+function connectsTo(values: ReadonlyMap<string, string>, hosts: readonly string[]): boolean {
+  return [...values].some(([key, value]) =>
+    hosts.some((host) => (value === host ? !noHost.test(key) : namesHost([value], host))),
   );
-  return namesHost(known, host) && !namesServer(hasOtherHost ? gained : texts);
 }
 
 /** Whether a text has this host: as its whole value, as a word, or as the host of a URL. */
