@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { loadCommandOf, recipeOf } from '../../model/backups/recipes/recipes.ts';
 import { warn } from '../data-steps/backup-steps.ts';
@@ -85,7 +86,9 @@ export function settingsOf(
   name: string,
 ): Record<string, unknown> {
   const { environment = {}, secrets = [] } = project.services[name] ?? {};
-  const files = new Map(secrets.map((one) => [filePathOf('secret', one), secretData[one.source ?? '']]));
+  const files = new Map(
+    secrets.map((one) => [posix.normalize(filePathOf('secret', one)), secretData[one.source ?? '']]),
+  );
   return Object.fromEntries(
     Object.entries(environment).map(([key, value]) => [key, files.get(value ?? '') ?? value]),
   );

@@ -1,3 +1,4 @@
+import { deployedServices } from '../../cluster/state/view.ts';
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
@@ -81,9 +82,12 @@ export class ImageChoice {
       keptImages.add(run.service);
     }
     // A new service runs the build that is deployed, because a failed or undone one may have the tag.
-    const built = this.#deployed.filter(
-      ({ name, spec }) => spec.build !== undefined && (keptImages.has(name) || !started.has(name)),
-    );
+    const built = deployedServices(parts.queries.view(), deployment.project.name)
+      .filter(
+        ({ name, spec }) =>
+          spec.build !== undefined && deployment.disabledServices?.includes(name) !== true,
+      )
+      .filter(({ name }) => keptImages.has(name) || !started.has(name));
     this.#choices = [...started].flatMap(([serviceName, spec]) => {
       const { image: reference, platform } = spec;
       if (reference === undefined) return [];

@@ -6,7 +6,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { pathOf } from '../../model/data/mount-kinds.ts';
 import { isApiSocket } from '../../model/services/docker-socket.ts';
 import { isCdiName, requestedDevicesOf } from '../../model/services/device-names.ts';
-import { leavesHostNetwork } from '../../model/services/service-kinds.ts';
+import { portsFromHostNetwork } from '../../model/services/service-kinds.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { publishedIps } from '../../model/published-ips.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -78,10 +78,11 @@ export function heldPorts(
     .tasksWithGuests(project.name)
     .filter((task) => !isAtRest(task))
     .flatMap((task) => task.ports.map((port) => `${port.protocol} ${port.hostPort}`));
-  const ofHostNetwork = queries.services(project.name).flatMap(({ name, spec, desired }) => {
-    const next = project.services[name] ?? spec;
-    return desired === 'running' && leavesHostNetwork(spec, next) ? (next.ports ?? []) : [];
-  });
+  const ofHostNetwork = queries
+    .services(project.name)
+    .flatMap(({ name, spec, desired }) =>
+      desired === 'running' ? portsFromHostNetwork(spec, project.services[name] ?? spec) : [],
+    );
   return new Set([
     ...published,
     ...ofHostNetwork.map(({ protocol = 'tcp', published: port }) => `${protocol} ${port}`),

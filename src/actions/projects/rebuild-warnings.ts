@@ -96,7 +96,7 @@ function inheritedAnonymous({ present, spec, before, next, filled }: Rebuilt): I
 function volumesForData({ present, spec }: Rebuilt): Inherited[] {
   const advice = 'That directory is a volume, so move the files of your project to another one';
   const former = namedTargets(present.spec);
-  return (keepDataKey in spec ? namedTargets(spec) : [])
+  return (spec[keepDataKey] === true ? namedTargets(spec) : [])
     .filter((one) => former.includes(one))
     .map((target) => [target, advice]);
 }

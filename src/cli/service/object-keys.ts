@@ -41,7 +41,7 @@ export function withKeys(
     const keyToAdd = (name: string): string => {
       const [key = name] = keysOf(name);
       const [, meant = name] = names.find((one) => one[0] === key) ?? [];
-      if (meant !== name && !meant.endsWith(`_${name}`))
+      if (meant !== name && textList(options[`${kind}Rm`]).includes(meant))
         void context.err.write(
           `warning: in this service's file, ${name} means the ${kind} ${meant}, so that one is used\n`,
         );

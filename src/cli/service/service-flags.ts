@@ -91,7 +91,7 @@ export function withFlags(
   }
   const [capAdd, capDrop] = [textList(options['capAdd']), textList(options['capDrop'])];
   const logOptions = textList(options['logOpt']);
-  // A dropped capability wins over an added one.
+  // A dropped capability would win over an added one, so `--cap-add` removes the drop.
   const stillDropped = next.cap_drop?.filter(
     (one) => !capAdd.map(capabilityOf).includes(capabilityOf(one)),
   );

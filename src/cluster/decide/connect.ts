@@ -134,6 +134,7 @@ export function decideDisconnect(view: View, wanted: ContainerOnNetwork): Change
 /** Whether `network disconnect` has taken a running container off a network of its file. */
 export function isDisconnected(service: ServiceObject, task: TaskObject): boolean {
   const { spec, refs } = asVersionOf(service, task);
+  // After `network disconnect`, each remaining interface has a stored name.
   const isMissing = (key: string): boolean =>
     task.attachments.every(
       (one) => one.interfaceName !== undefined && one.networkId !== refs.networks[key],

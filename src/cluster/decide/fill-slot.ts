@@ -21,7 +21,7 @@ import { isWaitedFor, startsOf } from './run-once.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
 import { isPaused, presentUpdate } from './update.ts';
-import { leavesHostNetwork } from '../../model/services/service-kinds.ts';
+import { portsFromHostNetwork } from '../../model/services/service-kinds.ts';
 import { asVersionOf } from './versions.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
@@ -167,7 +167,11 @@ function orderFor(
 ): UpdateOrder {
   if (portHoldersAwaitedBy(view, service, successor).some((one) => slot.tasks.includes(one)))
     return 'stop-first';
-  if (slot.outdated.some((task) => leavesHostNetwork(asVersionOf(service, task).spec, service.spec)))
+  if (
+    slot.outdated.some(
+      (task) => portsFromHostNetwork(asVersionOf(service, task).spec, service.spec).length > 0,
+    )
+  )
     return 'stop-first';
   if (
     slot.isMoving &&

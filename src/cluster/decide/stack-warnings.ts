@@ -96,13 +96,12 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
   });
 }
 
-/** A run removes the services that its files lack, but not those of an inactive profile, which may run on purpose. */
+/** Names the running services that have got an inactive profile. Unlike those that the files lack, they stay. */
 export function inactiveWarnings(view: View, deployment: PreparedDeployment): Diagnostic[] {
   const { project, disabledServices = [] } = deployment;
   const names = deployedServices(view, project.name)
     .filter(({ name, desired }) => desired === 'running' && disabledServices.includes(name))
-    // A tool that was started with its profile, and has none of the project's code, misses nothing.
-    .filter(({ spec }) => spec.profiles === undefined || spec.build !== undefined)
+    .filter(({ spec }) => spec.profiles === undefined)
     .filter(({ id, spec }) => hasTriggers(spec) || tasksOfService(view, id).some(isAlive))
     .map((one) => one.name);
   if (names.length === 0 || !['code', 'settings'].includes(intentOf(deployment))) return [];

@@ -1,5 +1,5 @@
 import type { ProjectObject, ServiceObject } from '../objects.ts';
-import type { Service } from '../project.ts';
+import type { Port, Service } from '../project.ts';
 
 /** The containers of a job run once, until they succeed. Source: Swarm, replicated-job and global-job. */
 export function isJob({ deploy }: Pick<Service, 'deploy'>): boolean {
@@ -60,9 +60,8 @@ export function networkKindOf(spec: Service | null): 'own' | 'host' | 'shared' |
   return 'own';
 }
 
-/** Whether the next version publishes ports on which the former one may still listen, in the host's network. */
-export function leavesHostNetwork(former: Service, next: Service): boolean {
-  return (
-    networkKindOf(former) === 'host' && networkKindOf(next) === 'own' && (next.ports ?? []).length > 0
-  );
+/** The published ports of the next version on which the former one listens in the host's network. */
+export function portsFromHostNetwork(former: Service, next: Service): Port[] {
+  const isLeaving = networkKindOf(former) === 'host' && networkKindOf(next) === 'own';
+  return isLeaving ? (next.ports ?? []).filter((one) => one.published === String(one.target)) : [];
 }
