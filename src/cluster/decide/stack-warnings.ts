@@ -109,7 +109,7 @@ export function inactiveWarnings(view: View, deployment: PreparedDeployment): Di
     problem({
       severity: 'warning',
       code: 'CLUSTER_ORPHANS',
-      message: `these services have no active profile, so they keep running in their former version: ${names.join(', ')}`,
+      message: `these services have no active profile, so their former version keeps running: ${names.join(', ')}`,
       hint: `to remove them: flotilla compose -p ${project.name} down ${names.join(' ')}`,
       path: 'services',
     }),
