@@ -60,7 +60,7 @@ export function team(actions: Actions = allActions) {
     ),
     taskOfContainer: (id: string) => objects.find((one) => one.containerId === id) ?? null,
   };
-  const containers = objects.map((one) => ({ id: one.containerId, name: one.name }));
+  const containers = objects.map((one) => ({ id: one.containerId, name: one.name, labels: {} }));
   const named = async (name: string) => objects.find((one) => one.name === name) ?? null;
   const engine = {
     containers: {
