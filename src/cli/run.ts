@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { AppError } from '../base/app-error.ts';
+import { AppError, messageOf } from '../base/app-error.ts';
 import { type CliContext, ExitWith, type Output } from './context.ts';
 import { writeChunk } from '../os/backpressure.ts';
 import { isCharacterDevice, writeNow } from '../os/output-fd.ts';
@@ -148,7 +148,6 @@ function outputOf(fd: 1 | 2, makeStream: () => NodeJS.WriteStream): OwnOutput {
 /** Ends a command whose output has failed: quietly if its reader has exited (`| head`). */
 function ended(error: unknown): void {
   if (error instanceof Error && 'code' in error && error.code === 'EPIPE') process.exit(0);
-  const reason = error instanceof Error ? error.message : String(error);
-  writeNow(2, Buffer.from(`error: the output is incomplete: ${reason}\n`), () => undefined);
+  writeNow(2, Buffer.from(`error: the output is incomplete: ${messageOf(error)}\n`), () => undefined);
   process.exit(1);
 }

@@ -178,8 +178,9 @@ export function dotenvWarnings(
   const committed = ['.env', ...(dir === '.' ? [] : [`${dir}/.env`])].flatMap((path) => {
     const names = unknownIn(top, path);
     const keys = names.some(isSecretName) ? ' Every reader of the repository knows these keys.' : '';
+    const values = dotenvIn(top, path);
     const isOverruling = [...dotenvIn(top, `${path}.production`)].some(
-      ([name, value]) => names.includes(name) && value !== dotenvIn(top, path).get(name),
+      ([name, value]) => names.includes(name) && value !== values.get(name),
     );
     const place = isOverruling ? `${path}, and not from ${path}.production` : path;
     return names.length === 0
