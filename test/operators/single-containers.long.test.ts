@@ -106,6 +106,7 @@ test('`service update --rollback` names the flags that it ignores', async () => 
   await run(deploy);
   await run('service update --env-add A=1 app_web');
   expect(await run('service update --rollback --env-add A=2 app_web')).toContain('have no effect');
+  expect(await run('service update --rollback --replicas many app_web')).toContain('have no effect');
   expect(await run('service update --rollback app_web')).not.toContain('have no effect');
 });
 

@@ -23,7 +23,7 @@ import { declareServiceFlags, withFlags } from './service-flags.ts';
 import { withKeys } from './object-keys.ts';
 import { wordsOf } from './read-flag.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, nullIfRefused } from '../../base/app-error.ts';
 import { isEqual } from '../../base/record.ts';
 import { limits } from '../../base/limits.ts';
 import { applicationOf, withApplication } from '../application/application.ts';
@@ -57,7 +57,8 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
   const service = await findService(client, names[0] ?? '');
   if (options['rollback'] === true) {
     const { spec } = await readService(client, service);
-    if (!isEqual((await withChange(context, service, options)).spec, spec))
+    const asked = await withChange(context, service, options).catch(nullIfRefused);
+    if (!isEqual(asked?.spec, spec))
       await context.err.write(
         'warning: with --rollback, flags that change the service have no effect\n',
       );
