@@ -1,0 +1,150 @@
+import type { Outcome } from '../reference.ts';
+import { containersOf, definitionOf, serves, servicesIn, type Turn, verbOf } from '../turn.ts';
+import { checkoutOf, isEdit, needsOf } from '../workspace.ts';
+import { hasEdited, type Intended, isUntouched } from './rule.ts';
+
+/** Whether Docker's `start` has waited for a failed job, although no service that needs it has a container. */
+function hasWaitedForNobody(turn: Turn): boolean {
+  const [, job] = /service "(\S+)" didn't complete successfully/.exec(turn.docker.stderr) ?? [];
+  return (
+    verbOf(turn.step) === 'compose start' &&
+    job !== undefined &&
+    servicesIn(turn.docker.before).every((one) => !needsOf(definitionOf(turn, one)).includes(job))
+  );
+}
+
+/** Where `down`, `start`, `watch` and the other commands beside `up` differ from Docker on purpose. */
+export const ofCommands: readonly Intended[] = [
+  {
+    quote: 'Its named volumes are [kept for a week]',
+    explains: ({ aspect }, { step, docker, ours }) =>
+      aspect === 'volumes' &&
+      /down -v \w/.test(step) &&
+      ours.before.volumes.every(
+        (one) => docker.after.volumes.includes(one) === ours.after.volumes.includes(one),
+      ),
+  },
+  {
+    quote: '`down -v` and a volume that the project has not created',
+    explains: ({ aspect, docker, ours }, turn) =>
+      aspect === 'volumes' &&
+      ours.length > docker.length &&
+      (turn.ours.stderr.includes('this application has not created it') ||
+        (turn.step.includes('down -v') && hasEdited(turn, /^cd other/)) ||
+        (/down -v \w/.test(turn.step) && hasEdited(turn, /^volume create/))),
+  },
+  {
+    quote: "`start` and `restart` don't let a new version pass a dependency that has failed.",
+    explains: ({ service }, { step, docker, ours }) => {
+      const variablesOf = ({ before }: Outcome): string =>
+        JSON.stringify(containersOf(before, service).map((one) => one.variables));
+      return (
+        /^(?:compose )?(?:re)?start$/.test(verbOf(step)) &&
+        ours.stderr.includes('CLUSTER_DEPENDENCY_FAILED') &&
+        (variablesOf(docker) !== variablesOf(ours) ||
+          ours.before.containers.some((one) => one.state === 'created'))
+      );
+    },
+  },
+  {
+    quote: '`flotilla pause` and `unpause` succeed if the container is already in that state',
+    explains: (_, { step, docker, ours }) =>
+      verbOf(step).endsWith('pause') && docker.code !== 0 && ours.code === 0,
+  },
+  {
+    quote: 'A paused container keeps its health',
+    explains: ({ aspect, docker }, { step }) =>
+      verbOf(step) === 'compose unpause' && aspect === 'state' && docker.includes('unhealthy'),
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: (_, { step, docker, ours }) =>
+      ours.code === 0 &&
+      (/is missing dependency|a conflicting target|: disabled|already attached|mode change|network with name \w+ already|has incorrect label/.test(
+        docker.stderr,
+      ) ||
+        (/^compose (?:start|stop|restart|kill|rm|(?:un)?pause)$/.test(verbOf(step)) &&
+          docker.stderr.includes('no such service')) ||
+        (step === 'compose start' && docker.stderr.includes('has no container to start')) ||
+        docker.stderr.includes('replicas can only be used') ||
+        (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
+        (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
+        (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: ({ aspect }, turn) => aspect === 'exit' && hasWaitedForNobody(turn),
+  },
+  {
+    quote: "Its name begins with the project's.",
+    explains: ({ aspect, docker }, { step }) =>
+      aspect === 'volumes' && step.includes(' -v data:') && docker.split(',').includes('data'),
+  },
+  {
+    quote: 'Stopped dependents stay stopped.',
+    explains: ({ service }, turn) =>
+      turn.step.startsWith('write ') &&
+      definitionOf(turn, service).depends_on !== undefined &&
+      !serves(turn.ours.before, service) &&
+      isUntouched(turn.ours, service),
+  },
+  {
+    quote: 'All services are built.',
+    explains: ({ service }, { step, workspace }) => {
+      const { build, develop } =
+        checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')] ?? {};
+      return step === 'compose watch &' && build !== undefined && develop?.watch === undefined;
+    },
+  },
+  {
+    quote: 'If you remove a network, stopped containers are disconnected from it, and can still start.',
+    explains: (_, { docker }) => /container networking: network \w+ not found/.test(docker.stderr),
+  },
+  {
+    quote: 'But `down -v` of another service keeps a volume that it has.',
+    explains: ({ aspect }, { ours, earlier }) =>
+      aspect === 'volumes' &&
+      ours.stderr.includes('CLUSTER_VOLUME_IN_USE') &&
+      earlier.some((one) => /replicas 0|=0|rm -f/.test(one)),
+  },
+  {
+    quote: 'They are removed too, but keep their volumes.',
+    explains: ({ ours, service }, { step, workspace }) => {
+      const inactive = Object.entries<any>(checkoutOf(workspace).model.services).filter(
+        ([, one]) => one.profiles,
+      );
+      const isMeant = inactive.some(
+        ([name]) => service === '' || (ours === '' && service.endsWith(`_${name}`)),
+      );
+      return /^compose down(?: -\S+| local)*$/.test(step) && isMeant;
+    },
+  },
+  {
+    quote: '`flotilla compose down` also removes the containers of `compose run`',
+    explains: ({ service }, { step, docker }) =>
+      verbOf(step) === 'compose down' &&
+      (service.endsWith('/run') ||
+        (service === '' && docker.after.containers.some((one) => one.service.endsWith('/run')))),
+  },
+  {
+    quote: '`flotilla compose up` and `run` warn about a paused container',
+    explains: (_, { ours }) => ours.stderr.includes('stays paused'),
+  },
+  {
+    quote: '`flotilla compose start` fails for a named service without containers',
+    explains: (_, { step, ours, docker }) =>
+      verbOf(step) === 'compose start' &&
+      (/has no container to start|CLUSTER_PROJECT_NOT_FOUND/.test(ours.stderr) ||
+        docker.stderr.includes('is missing dependency')),
+  },
+  {
+    quote: '`flotilla rm` of one replica of several starts a new one',
+    explains: ({ service, aspect }, { ours, earlier }) =>
+      ours.stderr.includes('and a new one is created') ||
+      // Scaling down then keeps the new container, because it has the lower number.
+      (aspect === 'identity' && earlier.at(-1) === `rm @${service}`) ||
+      (aspect === 'state' &&
+        earlier.findLast((one) => !isEdit(one)) === `rm -f @${service}` &&
+        !earlier.some((one) => one.startsWith('stack '))),
+  },
+];

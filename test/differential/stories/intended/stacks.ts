@@ -1,0 +1,139 @@
+import type { Scene } from '../scene.ts';
+import { containersOf, definitionOf, isDeployment, serves, wasScaled } from '../turn.ts';
+import { hasEdited, type Intended, isUntouched } from './rule.ts';
+
+/** Where `stack` and `service` differ from Swarm on purpose. */
+export const ofStacks: readonly Intended[] = [
+  {
+    quote: 'A deployment keeps the number of containers that `service scale` has set',
+    explains: ({ aspect, service }, turn) =>
+      aspect === 'state' && isDeployment(turn) && wasScaled(turn, service),
+  },
+  {
+    quote: '`stack deploy --resolve-image never` uses the image that the node has.',
+    explains: ({ aspect, service }, turn) =>
+      /^(?:state|variables)$/.test(aspect) &&
+      definitionOf(turn, service).image === 'latest' &&
+      [...turn.earlier, turn.step].some((one) => one.includes('--resolve-image never')) &&
+      hasEdited(turn, /^tag /),
+  },
+  {
+    quote: 'With `start-first` and a port in host mode, the old container stops first.',
+    explains: ({ service }, turn) =>
+      JSON.stringify(definitionOf(turn, service).ports ?? '').includes('host') &&
+      (isUntouched(turn.docker, service) || !serves(turn.docker.after, service)) &&
+      [/mode\W+host/, /start-first/].every((pattern) =>
+        [...turn.earlier, turn.step].some((one) => pattern.test(one)),
+      ),
+  },
+  {
+    quote: 'Update the service that had the name first',
+    explains: (_, { docker, ours }) =>
+      docker.code === 0 && ours.stderr.includes('update that service first'),
+  },
+  {
+    quote: 'A container that you `stop` stays stopped.',
+    explains: ({ service }, { step, ours }) =>
+      step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
+  },
+  {
+    quote: 'The next deployment or `service update` starts it again.',
+    explains: ({ aspect, service, docker }, { step, earlier }) =>
+      aspect === 'state' &&
+      docker === '' &&
+      /^(?:stack deploy|service update)/.test(step) &&
+      (earlier.includes(`stop @${service}`) ||
+        (earlier.includes(`kill @${service}`) && earlier.join().includes('condition: none'))),
+  },
+  {
+    quote: 'A new container keeps the anonymous volumes of the one that it replaces.',
+    explains: ({ aspect, docker, ours }, { earlier }) => {
+      const named = (text: string): string => text.match(/\/data=\w+(?: from step \d+)?/g)?.join() ?? '';
+      return (
+        aspect === 'data' &&
+        named(docker) === named(ours) &&
+        earlier.some((one) => one.startsWith('stack '))
+      );
+    },
+  },
+  {
+    quote: '`stack deploy` restores the image of the file',
+    explains: ({ aspect, service }, { step, earlier }) =>
+      aspect === 'variables' &&
+      /--resolve-image (?:changed|never)/.test(step) &&
+      earlier.some((one) => one.includes('--image') && one.endsWith(service)),
+  },
+  {
+    quote: 'The secrets and configs of a stack belong to it.',
+    explains: (_, { step, ours }) =>
+      / solo\b/.test(step) && /CLUSTER_(?:SECRET|CONFIG)_NOT_FOUND/.test(ours.stderr),
+  },
+  {
+    // Swarm refuses that, depending on the order of the services.
+    quote: 'If a published port passes to another service or address',
+    explains: (_, { docker, ours }) =>
+      ours.code === 0 && /already in use by service/.test(docker.stderr),
+  },
+  {
+    quote: 'The rollback is refused if a secret or config of that version has been removed.',
+    explains: (_, { step, ours }) =>
+      step.includes('rollback') && ours.stderr.includes('which has been removed'),
+  },
+  {
+    quote: 'A change of `placement` replaces the containers',
+    // Swarm then also keeps them for the next change of a port.
+    explains: ({ aspect }, { step, earlier }) =>
+      aspect === 'identity' &&
+      (step.includes('--publish') ? earlier : [step]).some((one) =>
+        /--(?:constraint|placement-pref|replicas-max)/.test(one),
+      ),
+  },
+  {
+    quote: 'A missing external volume is an error.',
+    explains: (_, { step, ours }) =>
+      step.startsWith('stack ') && ours.stderr.includes('CLUSTER_VOLUME_NOT_FOUND'),
+  },
+  {
+    quote: 'A deployment that leaves the service as it is does not count.',
+    explains: (one, { step, earlier, docker }) => {
+      // Such a rollback may also have left another name for the same image.
+      const wasRolledBack = earlier.some(
+        (former) => former.includes('rollback') && former.endsWith(one.service),
+      );
+      if (one.aspect === 'identity' && wasRolledBack && step.startsWith('stack ')) return true;
+      const service = /rollback (?:-d )?(\w+)$/.exec(step)?.[1];
+      if (service === undefined) return false;
+      const last = earlier.findLast(
+        (former) =>
+          former.startsWith('stack deploy') || new RegExp(`^service .*${service}`).test(former),
+      );
+      const of = (scene: Scene): string =>
+        JSON.stringify(
+          containersOf(scene, service).map((one) => [
+            one.variables,
+            one.files,
+            one.settings,
+            one.networks,
+          ]),
+        );
+      return !/--force|--limit/.test(`${last}`) && of(docker.before) === of(docker.after);
+    },
+  },
+  {
+    quote: 'A service with 0 replicas gets no volume.',
+    explains: ({ aspect }, { step, earlier, docker, ours }) =>
+      aspect === 'volumes' &&
+      ours.after.volumes.every((one) => docker.after.volumes.includes(one)) &&
+      ours.before.volumes.every((one) => ours.after.volumes.includes(one)) &&
+      [...earlier, step].some((one) => /replicas 0|=0/.test(one)),
+  },
+  {
+    quote: 'So is a taken port with `mode: host`.',
+    // Swarm's task waits instead, and starts when the other service is removed.
+    explains: (one, { step, earlier, ours }) =>
+      (/CLUSTER_PORT_IN_USE|no such service/.test(ours.stderr) ||
+        (/^(?:stack|service) rm/.test(step) && one.ours === '')) &&
+      !step.startsWith('compose ') &&
+      earlier.some((one) => /mode\W+host/.test(one)),
+  },
+];
