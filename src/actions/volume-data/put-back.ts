@@ -86,6 +86,8 @@ async function targetFor(
   const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
   if (projectName !== undefined && path !== undefined) {
     const heirs = heirsOf(context, { projectName, service: key, kept });
+    const successor = namedVolumeAt(context, { projectName, heirs, path, kept });
+    if (successor !== null) return { name: successor };
     const slots = context.queries
       .tasks(projectName)
       .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
@@ -115,13 +117,50 @@ async function targetFor(
   if (/^[0-9a-f]{64}$/.test(name))
     throw backupFailure(
       `${kept} is of an anonymous volume that is no longer on ${context.node(nodeId).hostname}`,
-      `to read its files there: flotilla run --rm -i -t -v ${kept}:/kept busybox`,
+      hintToRead(kept),
     );
   const owned =
     projectName === undefined
       ? { ownerName: new Owners(context).ofVolume({ name: kept }) }
       : { owner: { projectName, key }, labels: volumeLabelsOf(projectName, key) };
   return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
+}
+
+/**
+ * Names the volume that has taken the place of a kept anonymous one; null if the services have no source at its path.
+ * Errors: if that place is anything but one whole volume of the application.
+ */
+function namedVolumeAt(
+  { queries }: ManagerContext,
+  {
+    projectName,
+    heirs,
+    path,
+    kept,
+  }: Readonly<Record<'projectName' | 'path' | 'kept', string>> & { readonly heirs: readonly string[] },
+): string | null {
+  const services = queries.services(projectName).filter((one) => heirs.includes(one.name));
+  const mounts = services.flatMap(({ spec, refs }) =>
+    (spec.volumes ?? [])
+      .filter((one) => one.target === path)
+      .map((one) => ({ ...one, volumeId: refs.volumes[one.source ?? ''] ?? '' })),
+  );
+  const [mount] = mounts;
+  const isAnonymous = mounts.some(({ type, source }) => type === 'volume' && !source);
+  if (mount === undefined || isAnonymous || mounts.length < services.length) return null;
+  const volume = queries.get('volume', mount.volumeId);
+  const isWhole = mounts.every(
+    (one) => one.type === 'volume' && one.volumeId === mount.volumeId && !one.volume?.subpath,
+  );
+  if (isWhole && volume?.projectName === projectName) return volume.name;
+  throw backupFailure(
+    `${kept} has the files of ${path}, where ${heirs.join(', ')} now has another kind of mount`,
+    hintToRead(kept),
+  );
+}
+
+function hintToRead(kept: string): string {
+  return `to read its files on their node: flotilla run --rm -i -t -v ${kept}:/kept busybox`;
 }
 
 /** Names the service of a kept anonymous volume. After a rename, it names those that the same deployment has added. */

@@ -24,7 +24,7 @@ beforeAll(async () => {
   await inside('mkdir /html/uploads; chown 33 /html/uploads; touch /html/uploads/a', 'old');
 }, 120_000);
 afterAll(async () => {
-  for (const app of ['site', 'wiki', 'blog'])
+  for (const app of ['site', 'wiki', 'blog', 'notes'])
     await world.run(`compose -p ${app} down -v -t 0`.split(' '));
 });
 
@@ -62,6 +62,26 @@ test('`volume add` inside a volume takes the files and their owner along', async
   expect(await inside('cd /html/uploads; echo * $(stat -c %u .) $(grep -c uploads /proc/mounts)')).toBe(
     'a 33 1',
   );
+});
+
+test('put-back of an anonymous volume fills the named one in its place, and refuses a path', async () => {
+  const fileWith = (name: string, mount: string) => ({
+    'compose.yaml': `services:
+  ${name}: {image: busybox, command: sleep 1d, stop_signal: KILL, volumes: ['${mount}']}
+volumes: {state: {}}`,
+  });
+  const notes = laptopOf(world, 'notes', fileWith('old', '/state'), { seenAt: '/srv' });
+  await notes.ok('deploy');
+  await world.ok(['exec', 'notes-old-1', 'touch', '/state/a']);
+  notes.write(fileWith('web', '/state'));
+  const [hint] = /volume put-back [\w.-]+/.exec(await notes.ok('deploy'));
+  notes.write(fileWith('web', './state:/state'));
+  await notes.ok('deploy');
+  expect(await notes.run(hint)).toEqual({ code: 1, output: expect.stringContaining('another kind') });
+  notes.write(fileWith('web', 'state:/state'));
+  await notes.ok('deploy');
+  await notes.ok(hint);
+  expect((await world.ok(['exec', 'notes-web-1', 'ls', '/state'])).stdout).toBe('a\n');
 });
 
 let wiki;
