@@ -1,6 +1,14 @@
 import type { Outcome } from '../reference.ts';
 import type { Container } from '../scene.ts';
-import { containersOf, definitionOf, isDeployment, servicesIn, type Turn, verbOf } from '../turn.ts';
+import {
+  containersOf,
+  definitionOf,
+  isDeployment,
+  serves,
+  servicesIn,
+  type Turn,
+  verbOf,
+} from '../turn.ts';
 import { checkoutOf, hasBrokenVersion, isBroken, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
@@ -205,6 +213,22 @@ export const ofDeployments: readonly Intended[] = [
         before.containers.some((one) => one.id === id && one.startedAt === startedAt);
       const haveFailed = code !== 0 && turn.ours.code !== 0;
       return isDeployment(turn) && haveFailed && containersOf(after, service).every(isUnreached);
+    },
+  },
+  {
+    quote: 'If a dependency recovers, the deployment goes on.',
+    explains: ({ aspect, service, docker }, turn) => {
+      const { before, after } = turn.ours;
+      const hasRecovered = (name: string): boolean => {
+        const needed = service.replace(/_.*/, `_${name}`);
+        return isBroken(JSON.stringify(containersOf(before, needed))) && serves(after, needed);
+      };
+      return (
+        aspect === 'state' &&
+        docker === 'created' &&
+        containersOf(before, service).every((one) => one.state === 'created') &&
+        needsOf(definitionOf(turn, service)).some(hasRecovered)
+      );
     },
   },
   {
