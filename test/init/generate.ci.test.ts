@@ -273,4 +273,10 @@ describe('a commit without a compose file at its top', () => {
   ] as const)('with %j, after %s, is refused', ([paths, running, text]) => {
     expect(() => choose(paths, running)).toThrow(text);
   });
+
+  test("suggests none of several files for an application that runs, since it may be another's", () => {
+    expect(() => choose(['api/compose.yaml', 'front/compose.yaml'], 'compose.yaml')).toThrow(
+      expect.objectContaining({ hint: expect.stringMatching(/--file FILE$/) }),
+    );
+  });
 });

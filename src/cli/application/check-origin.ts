@@ -1,6 +1,7 @@
 import { join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type KnownCode, noteCodeOrigin } from '../../api/uploads.ts';
+import { isWithin } from '../../base/absolute-path.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import {
@@ -32,12 +33,13 @@ type Comparison = {
 export async function checkOrigin(
   context: CliContext,
   target: Target,
-  { origin: known, options, nextDir }: KnownCode & { readonly nextDir: string | undefined },
+  { origin: known, options, next }: KnownCode & { readonly next: KnownCode },
 ): Promise<CodeOrigin | null> {
   if (known === undefined) return null;
   const found = await compare(context, target, known);
   if (found === null) return null;
   const { name } = target;
+  const nextDir = next.options?.dir;
   const otherPlace =
     found.otherPlace ??
     (isUnknownOrigin(known) ? null : await otherPartOf(context, target, { dir: options?.dir, nextDir }));
@@ -51,6 +53,8 @@ export async function checkOrigin(
     });
   if (found.isInDoubt)
     note(context, `warning: this replaces ${name}, whose code may have come from another repository`);
+  else if (leavesItsPart(target, relative(`/${found.own.dir ?? ''}`, `/${known.dir ?? ''}`), next))
+    note(context, `warning: ${name} was deployed from ${known.dir}, and now gets this whole directory`);
   return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
 }
 
@@ -114,6 +118,16 @@ async function otherPartOf(
   if (nameSource === 'option' || [dir, nextDir].includes('.')) return null;
   const isOther = await hasNeighbour(context, join(directory, nextDir), `${nextDir}/`, `${dir}/`);
   return isOther ? partText(dir) : null;
+}
+
+/** Whether an application's former directory `part` still lies below this one, and no option leads there. */
+function leavesItsPart(
+  { directory }: Target,
+  part: string,
+  { files, options }: KnownCode,
+): boolean {
+  const isBelow = part !== '' && !part.startsWith('..') && pathExistsSync(join(directory, part));
+  return isBelow && ![...files, options?.dir ?? '.'].some((one) => isWithin(`/${part}`, `/${one}`));
 }
 
 function partText(dir: string | undefined): string {

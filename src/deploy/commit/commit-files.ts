@@ -206,6 +206,8 @@ export function chooseFile(
   if (isFree && first === undefined) return null;
   const isUsual = chooseFiles('/', new Set([basename(first ?? '')])) !== undefined;
   if (isFree && isUsual && second === undefined) return first ?? null;
+  // The first of several may be another application's, which would replace the one that runs.
+  const suggested = isFree || second === undefined ? shellWord(first ?? '') : 'FILE';
   throw new AppError({
     code: 'CLI_NO_COMPOSE_FILE',
     ...(first === undefined
@@ -216,7 +218,7 @@ export function chooseFile(
       : {
           message: `the project has no compose file at its top, but it has ${found.slice(0, 5).join(', ')}`,
           hint:
-            `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${shellWord(first)}`)}` +
+            `name the one to deploy: ${optionCommand({ owner, isUpload }, `--file ${suggested}`)}` +
             (isFree ? '; to generate one instead, give --dir .' : ''),
         }),
   });

@@ -18,7 +18,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(async () => {
   server?.close();
-  for (const app of ['shop', 'blog', 'part', 'site', 'office'])
+  for (const app of ['shop', 'blog', 'part', 'site', 'office', 'front'])
     await world.run(`app rm --force -p ${app}`.split(' '));
 }, 90_000);
 
@@ -133,3 +133,21 @@ test("a generated application only changes to a subdirectory's compose file that
   await push({ 'other.env': 'COMPOSE_PROJECT_NAME=staging' });
   expect(await type('site', 'deploy --env-file other.env')).toContain("file's values in site");
 });
+
+test('`deploy` warns of paths above a subdirectory, and of the top that replaces it', async () => {
+  const { push } = await server.repository('above');
+  await push({
+    'compose.yaml': fileOf({ web: idle('top') }),
+    'shared.env': 'SHARED=yes',
+    'front/compose.yaml': fileOf({
+      web: { ...idle('front'), env_file: [{ path: '../shared.env', required: false }] },
+    }),
+  });
+  const first = await type('above/front', 'deploy -p front');
+  expect(first).toContain('lack your files: ../shared.env');
+  expect(await type('above', /repository's top: flotilla (.*)/.exec(first)[1])).not.toContain('warning');
+  expect((await world.ok(['exec', 'front-web-1', 'sh', '-c', 'echo $SHARED'])).stdout).toBe('yes\n');
+  await type('above/front', 'deploy --file=');
+  expect(await type('above', 'deploy -p front')).toContain('front was deployed from front/');
+  expect(await type('above', 'deploy')).not.toContain('warning');
+}, 240_000);

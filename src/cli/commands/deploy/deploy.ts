@@ -110,7 +110,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   };
   await checkPart(context);
   await checkName(context, checkout, { code, known });
-  const origin = await checkOrigin(context, checkout, { ...known, nextDir: code.options.dir });
+  const origin = await checkOrigin(context, checkout, { ...known, next: code });
   await noteOptions(context, project, code);
   checkIncluded(context, checkout, { paths: code.included ?? [], typed, upload });
   context.targetNamed = Promise.resolve();

@@ -18,6 +18,7 @@ import type { Target } from '../../application/application.ts';
 import { composeFilesOf } from '../../application/check-name.ts';
 import { orNull } from '../../application/or-null.ts';
 import { includeFlags } from './included-paths.ts';
+import { pathsAboveWarnings } from './paths-above.ts';
 import type { CliContext } from '../../context.ts';
 
 type Order = {
@@ -31,7 +32,7 @@ export type LeftOut = Readonly<Record<'warnings' | 'ignoredMounts', readonly str
 
 const nothing: LeftOut = { warnings: [], ignoredMounts: [] };
 
-/** Finds what the compose files would get on this machine, but not on the server: variables, and mounted files. */
+/** Finds what the compose files would get on this machine, but not on the server: variables, and files. */
 export async function findLeftOut(
   context: CliContext,
   target: Target,
@@ -39,10 +40,10 @@ export async function findLeftOut(
 ): Promise<LeftOut> {
   const { name: project, directory } = target;
   const files = await composeFilesOf(target, code);
-  // Loading takes time, so it needs a word that can lead to a variable or a mount.
+  // Loading takes time, so it needs a word that can lead to a variable or a path.
   const isLead = (word: string): boolean =>
-    ['volumes', 'include', 'extends'].includes(word) || context.env[word] !== undefined;
-  if (!files.some(({ text }) => text.match(/\w+/g)?.some(isLead))) return nothing;
+    ['volumes', 'include', 'extends', '..'].includes(word) || context.env[word] !== undefined;
+  if (!files.some(({ text }) => text.match(/\w+|\.\./g)?.some(isLead))) return nothing;
   const stored = (await (await context.daemon()).call(listVariables, { project }).catch(orNull)) ?? {};
   const source = {
     cwd: directory,
@@ -68,7 +69,7 @@ export async function findLeftOut(
   const [names, paths] = [[...loaded.found.used].filter(isLeftOut), unsentInMounts(loaded, upload)];
   const flags = includeFlags(paths.slice(0, 1), context.cwd, target);
   const { variableHint } = await import('../../../deploy/variable-hint.ts');
-  const warnings: string[] = [];
+  const warnings = await pathsAboveWarnings(context, target, { loaded, files });
   if (names.length > 0)
     warnings.push(
       `the compose files use ${firstOf(names)}, but your shell's variables are not sent. ` +
