@@ -67,6 +67,7 @@ export const ofCommands: readonly Intended[] = [
           docker.stderr.includes('no such service')) ||
         (step === 'compose start' && docker.stderr.includes('has no container to start')) ||
         docker.stderr.includes('replicas can only be used') ||
+        docker.stderr.includes("can't be used with dnsrr mode") ||
         (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
