@@ -17,11 +17,12 @@ const responseBytesMax = 1024 * 1024;
 /** The waits between looks at an order or an authorization: about two minutes in all. */
 const pollsMs = [250, 500, 1000, 2000, 2000, ...Array<number>(22).fill(5000)];
 
-// NOTE: all clients of the library share one HTTP client. By itself, that repeats refused requests, sleeps for as long
-// as Retry-After says, and drops the type of an error.
+// NOTE: all clients of the library share one HTTP client. Its interceptors repeat refused requests, sleep for as long
+// as Retry-After says, and lose the cause of a failed connection. The library also drops the type of an error.
 const { defaults, interceptors } = acme.axios;
 Object.assign(defaults, { timeout: requestMsMax, maxContentLength: responseBytesMax });
-Object.assign(Reflect.get(defaults, 'acmeSettings'), { retryMaxAttempts: 0 });
+interceptors.request.clear();
+interceptors.response.clear();
 interceptors.response.use((response) => {
   const isRepeated = isRecord(response.data) && String(response.data['type']).endsWith(':badNonce');
   if (response.status < 400 || isRepeated) return response;

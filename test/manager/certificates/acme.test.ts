@@ -84,7 +84,9 @@ test.for([
 
 test('a directory with an unknown root is not trusted, and a missing file is named', async () => {
   const ca = await localCa(() => undefined);
-  await expect(ca.open({ rootFile: null })).rejects.toMatchObject({ problem: { kind: 'unreachable' } });
+  await expect(ca.open({ rootFile: null })).rejects.toMatchObject({
+    problem: { kind: 'unreachable', detail: expect.stringContaining('certificate') },
+  });
   await expect(ca.open({ rootFile: join(ca.dir, 'none') })).rejects.toThrow(
     /acme\.rootFile: .* does not exist/,
   );
