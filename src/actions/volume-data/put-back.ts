@@ -86,7 +86,9 @@ async function targetFor(
   const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
   if (projectName !== undefined && path !== undefined) {
     const heirs = heirsOf(context, { projectName, service: key, kept });
-    const successor = namedVolumeAt(context, { projectName, heirs, path, kept });
+    // An heir is only a guess, and a named volume can't take the files of several containers.
+    const isSure = heirs.includes(key) && number === '1';
+    const successor = namedVolumeAt(context, { projectName, heirs, path, kept, isSure });
     if (successor !== null) return { name: successor };
     const slots = context.queries
       .tasks(projectName)
@@ -128,7 +130,7 @@ async function targetFor(
 
 /**
  * Names the volume that has taken the place of a kept anonymous one; null if the services have no source at its path.
- * Errors: if that place is anything but one whole volume of the application.
+ * Errors: unless `isSure` is set, and that place is one whole volume of the application.
  */
 function namedVolumeAt(
   { queries }: ManagerContext,
@@ -137,7 +139,11 @@ function namedVolumeAt(
     heirs,
     path,
     kept,
-  }: Readonly<Record<'projectName' | 'path' | 'kept', string>> & { readonly heirs: readonly string[] },
+    isSure,
+  }: Readonly<Record<'projectName' | 'path' | 'kept', string>> & {
+    readonly heirs: readonly string[];
+    readonly isSure: boolean;
+  },
 ): string | null {
   const services = queries.services(projectName).filter((one) => heirs.includes(one.name));
   const mounts = services.flatMap(({ spec, refs }) =>
@@ -152,9 +158,9 @@ function namedVolumeAt(
   const isWhole = mounts.every(
     (one) => one.type === 'volume' && one.volumeId === mount.volumeId && !one.volume?.subpath,
   );
-  if (isWhole && volume?.projectName === projectName) return volume.name;
+  if (isSure && isWhole && volume?.projectName === projectName) return volume.name;
   throw backupFailure(
-    `${kept} has the files of ${path}, where ${heirs.join(', ')} now has another kind of mount`,
+    `${kept} has the files of ${path}, which is no longer an anonymous volume in ${heirs.join(', ')}`,
     hintToRead(kept),
   );
 }

@@ -51,10 +51,15 @@ export async function checkOrigin(
         `add -p with a new name for a second application, ` +
         `or -p ${name} to give this code the domains, variables and data of ${name}`,
     });
+  const part = relative(`/${found.own.dir ?? ''}`, `/${known.dir ?? ''}`);
   if (found.isInDoubt)
     note(context, `warning: this replaces ${name}, whose code may have come from another repository`);
-  else if (leavesItsPart(target, relative(`/${found.own.dir ?? ''}`, `/${known.dir ?? ''}`), next))
-    note(context, `warning: ${name} was deployed from ${known.dir}, and now gets this whole directory`);
+  else if (await leavesItsPart(context, target, { ...next, part }))
+    note(
+      context,
+      `warning: ${name} was deployed from ${known.dir}, and now gets this whole directory; ` +
+        `to undo that, deploy in ${part} again`,
+    );
   return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
 }
 
@@ -120,14 +125,15 @@ async function otherPartOf(
   return isOther ? partText(dir) : null;
 }
 
-/** Whether an application's former directory `part` still lies below this one, and no option leads there. */
-function leavesItsPart(
+/** Whether Git still tracks an application's former directory below this one, and no option leads there. */
+async function leavesItsPart(
+  context: CliContext,
   { directory }: Target,
-  part: string,
-  { files, options }: KnownCode,
-): boolean {
-  const isBelow = part !== '' && !part.startsWith('..') && pathExistsSync(join(directory, part));
-  return isBelow && ![...files, options?.dir ?? '.'].some((one) => isWithin(`/${part}`, `/${one}`));
+  { part, files, options }: KnownCode & { readonly part: string },
+): Promise<boolean> {
+  const isNamed = [...files, options?.dir ?? '.'].some((one) => isWithin(`/${part}`, `/${one}`));
+  if (part === '' || part.startsWith('..') || isNamed) return false;
+  return (await trackedPaths(context, join(directory, part))).some((one) => pathExistsSync(one));
 }
 
 function partText(dir: string | undefined): string {
@@ -136,15 +142,20 @@ function partText(dir: string | undefined): string {
 
 /** Whether Git still tracks the application's directory, beside this one. A move may leave untracked files there. */
 async function hasNeighbour(
-  { env }: CliContext,
+  context: CliContext,
   directory: string,
   own: string = '',
   known: string = '',
 ): Promise<boolean> {
   if (own.startsWith(known) || known.startsWith(own)) return false;
   const neighbour = join(directory, relative(`/${own}`, `/${known}`));
-  const files = pathExistsSync(neighbour) ? await unignoredFiles(neighbour, env).catch(orNull) : null;
-  return files?.tracked.some((one) => pathExistsSync(join(neighbour, one.name))) === true;
+  return (await trackedPaths(context, neighbour)).some((one) => pathExistsSync(one));
+}
+
+/** The absolute paths that Git tracks below a directory. */
+export async function trackedPaths({ env }: CliContext, directory: string): Promise<string[]> {
+  const files = pathExistsSync(directory) ? await unignoredFiles(directory, env).catch(orNull) : null;
+  return files?.tracked.map((one) => join(directory, one.name)) ?? [];
 }
 
 /** Tells the server where deployed code has come from. The deployment has succeeded, so a failure only warns. */

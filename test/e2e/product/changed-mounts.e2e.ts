@@ -64,7 +64,7 @@ test('`volume add` inside a volume takes the files and their owner along', async
   );
 });
 
-test('put-back of an anonymous volume fills the named one in its place, and refuses a path', async () => {
+test("put-back of an anonymous volume fills the named one in its place, but no other service's", async () => {
   const fileWith = (name: string, mount: string) => ({
     'compose.yaml': `services:
   ${name}: {image: busybox, command: sleep 1d, stop_signal: KILL, volumes: ['${mount}']}
@@ -75,13 +75,16 @@ volumes: {state: {}}`,
   await world.ok(['exec', 'notes-old-1', 'touch', '/state/a']);
   notes.write(fileWith('web', '/state'));
   const [hint] = /volume put-back [\w.-]+/.exec(await notes.ok('deploy'));
-  notes.write(fileWith('web', './state:/state'));
-  await notes.ok('deploy');
-  expect(await notes.run(hint)).toEqual({ code: 1, output: expect.stringContaining('another kind') });
   notes.write(fileWith('web', 'state:/state'));
   await notes.ok('deploy');
+  expect(await notes.run(hint)).toEqual({
+    code: 1,
+    output: expect.stringContaining('no longer an anonymous'),
+  });
+  notes.write(fileWith('old', 'state:/state'));
+  await notes.ok('deploy');
   await notes.ok(hint);
-  expect((await world.ok(['exec', 'notes-web-1', 'ls', '/state'])).stdout).toBe('a\n');
+  expect((await world.ok(['exec', 'notes-old-1', 'ls', '/state'])).stdout).toBe('a\n');
 });
 
 let wiki;

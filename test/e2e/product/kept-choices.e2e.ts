@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type GitServer, startGitServer } from '../git-server.ts';
@@ -140,14 +140,20 @@ test('`deploy` warns of paths above a subdirectory, and of the top that replaces
     'compose.yaml': fileOf({ web: idle('top') }),
     'shared.env': 'SHARED=yes',
     'front/compose.yaml': fileOf({
-      web: { ...idle('front'), env_file: [{ path: '../shared.env', required: false }] },
+      web: {
+        ...idle('front'),
+        env_file: ['../shared.env', '../own.env'].map((path) => ({ path, required: false })),
+      },
     }),
   });
+  writeFileSync(join(world.dir, 'git/above/own.env'), '');
   const first = await type('above/front', 'deploy -p front');
-  expect(first).toContain('lack your files: ../shared.env');
-  expect(await type('above', /repository's top: flotilla (.*)/.exec(first)[1])).not.toContain('warning');
+  expect(first).toContain('the files in ../shared.env;');
+  expect(await type('above', /from now on: flotilla (.*)/.exec(first)[1])).not.toContain(
+    'was deployed from',
+  );
   expect((await world.ok(['exec', 'front-web-1', 'sh', '-c', 'echo $SHARED'])).stdout).toBe('yes\n');
   await type('above/front', 'deploy --file=');
   expect(await type('above', 'deploy -p front')).toContain('front was deployed from front/');
-  expect(await type('above', 'deploy')).not.toContain('warning');
+  expect(await type('above', 'deploy')).not.toContain('was deployed from');
 }, 240_000);
