@@ -96,6 +96,15 @@ describe('`service update`', () => {
     expect([rollback(), find(world, 'web').spec.image, rollback()]).toEqual([1, 'web:2', 3]);
   });
 
+  test('is the last change if it is forced, so a rollback leaves an earlier scale to 0 alone', () => {
+    const world = deployed();
+    update(world, { ...find(world, 'web').spec, deploy: deployOf(0) });
+    update(world, find(world, 'web').spec, true);
+    world.up(serviceRollback(world.view, { projectName: 'shop', serviceName: 'web' }));
+    world.settle();
+    expect(find(world, 'web').replicas).toBe(0);
+  });
+
   test('keeps a secret of the stack that it has added by its name', () => {
     const world = deployed();
     update(world, { ...find(world, 'web').spec, secrets: [{ source: 'shop_key', target: '/key' }] });

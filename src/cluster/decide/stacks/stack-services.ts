@@ -77,6 +77,8 @@ export function serviceChanges(
     ? options.forceRecreate || options.renewAnonVolumes
     : options.alwaysRecreateDeps;
   const isForced = isAskedAnew || tasks.some(isStranded);
+  // A forced update is a change that `service rollback` undoes, even if the service is scaled to 0.
+  const countsForce = tasks.length > 0 || existing?.replicas === 0;
   const places = isGlobal({ spec }) ? existing?.places : undefined;
   const isScaledByHand = versions?.[name]?.isScaledByHand ?? existing?.isScaledByHand;
   const composeHash =
@@ -110,7 +112,7 @@ export function serviceChanges(
     restartCount: existing?.restartCount ?? 0,
     stopGraceMs: options.stopGraceMs,
     removeVolumes: options.renewAnonVolumes && isAskedAnew,
-    forceCount: (existing?.forceCount ?? 0) + (isForced && !isKept && tasks.length > 0 ? 1 : 0),
+    forceCount: (existing?.forceCount ?? 0) + (isForced && !isKept && countsForce ? 1 : 0),
     ...(existing?.addresses === undefined ? {} : { addresses: existing.addresses }),
     // An update that was paused by a failure starts again, and one that has spared slots is not complete.
     ...(existing?.update == null ||
