@@ -68,6 +68,8 @@ export const projectLogEvent = named(
       service: text,
       exitCode: integer,
       isRestarting: flag,
+      /** A deployment has stopped the container, and its service goes on. */
+      isFollowedUp: optional(flag),
     }),
     recreated: object({ kind: oneOf('recreated'), container: text, service: text }),
     unreachable: object({ kind: oneOf('unreachable'), node: text }),

@@ -93,7 +93,7 @@ export async function followProject(options: FollowOptions): Promise<void> {
       if (event.kind !== 'recreated' || options.isRecreationShown?.() !== false) {
         await printer.print({ ...event, container: shortName(event.container) });
       }
-      if (event.kind === 'exited' && !event.isRestarting)
+      if (event.kind === 'exited' && !event.isRestarting && event.isFollowedUp !== true)
         options.onExit?.(event.service, event.exitCode);
     }
   } catch (error) {

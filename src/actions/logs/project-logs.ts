@@ -251,9 +251,17 @@ class Follower {
   }
 
   async #reportExit(task: TaskObject, end: ContainerExit): Promise<void> {
-    const isRestarting = this.#isFollowedUp(task) || (await this.#isRestarted(task.id, end));
+    const isFollowedUp = this.#isFollowedUp(task);
+    const isRestarting = !isFollowedUp && (await this.#isRestarted(task.id, end));
     const { containerName: container, serviceName: service } = this.#present(task);
-    await this.#queue.push({ kind: 'exited', container, service, exitCode: end.exitCode, isRestarting });
+    await this.#queue.push({
+      kind: 'exited',
+      container,
+      service,
+      exitCode: end.exitCode,
+      isRestarting,
+      ...(isFollowedUp && { isFollowedUp }),
+    });
   }
 
   /** Whether a deployment has stopped the container, while its service goes on. */

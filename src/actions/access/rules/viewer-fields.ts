@@ -171,6 +171,7 @@ Project.networks.ipam.config: subnet gateway ip_range aux_addresses
 Project.secrets: name file environment external labels driver driver_opts template_driver content
 Project.volumes: name driver driver_opts external labels
 ProjectLogEvent: kind names container service stream time text isPartial exitCode isRestarting node replaced
+  isFollowedUp
 ProjectPermits: project permits
 ProjectSummary: name workingDir configFiles
 Protection: hasData unsaved warnings provedMs savedMs frequency risks
