@@ -133,6 +133,8 @@ export class Machine {
       ...engine,
       writtenBytes: (ids) => engine.writtenBytes(ids),
       fileChanges: (id) => engine.fileChanges(id),
+      // The simulated images have no files.
+      withImageFiles: async () => undefined,
       volumes: { ...engine.volumes, transfers: async () => transfers },
       images: { ...images, pull: slow(images.pull, [50, 400]) },
       containers: {
