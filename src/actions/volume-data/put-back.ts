@@ -1,4 +1,6 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { servicesUsing } from '../../cluster/decide/users.ts';
+import { get, type View } from '../../cluster/state/view.ts';
 import {
   anonymousLabel,
   ownerLabel,
@@ -7,6 +9,8 @@ import {
 } from '../../engine/volume/local-volumes.ts';
 import type { Controller } from '../../manager/runner.ts';
 import { copyLabels, isOldCopy, keptUntilMs } from '../../model/data/data-hold.ts';
+import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
+import type { Mount } from '../../model/project.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import { anonymousVolumesOf } from '../data-steps/cluster-volumes.ts';
 import { abandonedVolumes } from '../projects/anonymous-data.ts';
@@ -86,20 +90,29 @@ async function targetFor(
   const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
   if (projectName !== undefined && path !== undefined) {
     const heirs = heirsOf(context, { projectName, service: key, kept });
-    // An heir is only a guess, and a named volume can't take the files of several containers.
-    const isSure = heirs.includes(key) && number === '1';
-    const successor = namedVolumeAt(context, { projectName, heirs, path, kept, isSure });
-    if (successor !== null) return { name: successor };
+    const withSource = heirs.filter((one) => sourceAt(one, path) !== undefined);
+    const candidates = heirs.filter((one) => !withSource.includes(one)).map((one) => one.name);
     const slots = context.queries
       .tasks(projectName)
       .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
-        heirs.includes(serviceName) && String(slot) === number && at !== null
+        candidates.includes(serviceName) && String(slot) === number && at !== null
           ? { source, slot, nodeId: at }
           : [],
       );
     const [found, ...others] = (await anonymousVolumesOf(context, slots)).filter(
       (one) => one.target === path,
     );
+    const [heir] = withSource;
+    if (found === undefined && heir !== undefined) {
+      // A renamed service is only a guess, and a named volume can't take the files of several containers.
+      const isSure = heir.name === key && number === '1';
+      const successor = isSure ? ownVolumeAt(context.queries.view(), heir, path) : null;
+      if (successor !== null) return { name: successor.name };
+      throw backupFailure(
+        `${kept} has the files of ${path}, which is no longer an anonymous volume in ${heir.name}`,
+        hintToRead(kept),
+      );
+    }
     const owner = context.queries.get('service', found?.slot?.split('/')[0] ?? '');
     if (found === undefined || owner === null || others.some((one) => one.slot !== found.slot))
       throw backupFailure(
@@ -128,56 +141,36 @@ async function targetFor(
   return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
 }
 
-/**
- * Names the volume that has taken the place of a kept anonymous one; null if the services have no source at its path.
- * Errors: unless `isSure` is set, and that place is one whole volume of the application.
- */
-function namedVolumeAt(
-  { queries }: ManagerContext,
-  {
-    projectName,
-    heirs,
-    path,
-    kept,
-    isSure,
-  }: Readonly<Record<'projectName' | 'path' | 'kept', string>> & {
-    readonly heirs: readonly string[];
-    readonly isSure: boolean;
-  },
-): string | null {
-  const services = queries.services(projectName).filter((one) => heirs.includes(one.name));
-  const mounts = services.flatMap(({ spec, refs }) =>
-    (spec.volumes ?? [])
-      .filter((one) => one.target === path)
-      .map((one) => ({ ...one, volumeId: refs.volumes[one.source ?? ''] ?? '' })),
-  );
-  const [mount] = mounts;
-  const isAnonymous = mounts.some(({ type, source }) => type === 'volume' && !source);
-  if (mount === undefined || isAnonymous || mounts.length < services.length) return null;
-  const volume = queries.get('volume', mount.volumeId);
-  const isWhole = mounts.every(
-    (one) => one.type === 'volume' && one.volumeId === mount.volumeId && !one.volume?.subpath,
-  );
-  if (isSure && isWhole && volume?.projectName === projectName) return volume.name;
-  throw backupFailure(
-    `${kept} has the files of ${path}, which is no longer an anonymous volume in ${heirs.join(', ')}`,
-    hintToRead(kept),
-  );
+/** Finds the service's mount at this target, unless that is an anonymous volume. */
+function sourceAt({ spec }: ServiceObject, target: string): Mount | undefined {
+  return spec.volumes?.find((one) => one.target === target && (one.type !== 'volume' || one.source));
+}
+
+/** Finds the application's volume that the service mounts whole at this target, unless another service writes to it. */
+function ownVolumeAt(view: View, service: ServiceObject, target: string): VolumeObject | null {
+  const { type, source = '', volume: options } = sourceAt(service, target) ?? {};
+  const volume = get(view, 'volume', service.refs.volumes[source] ?? '');
+  if (type !== 'volume' || options?.subpath || volume?.projectName !== service.projectName) return null;
+  const writes = ({ spec, refs }: ServiceObject): boolean =>
+    (spec.volumes ?? []).some((one) => refs.volumes[one.source ?? ''] === volume.id && !one.read_only);
+  const others = servicesUsing(view, 'volumes', volume.id).filter((one) => one.id !== service.id);
+  return others.some(writes) ? null : volume;
 }
 
 function hintToRead(kept: string): string {
   return `to read its files on their node: flotilla run --rm -i -t -v ${kept}:/kept busybox`;
 }
 
-/** Names the service of a kept anonymous volume. After a rename, it names those that the same deployment has added. */
+/** Finds the service of a kept anonymous volume. After a rename, it finds those that the same deployment has added. */
 function heirsOf(
   { queries }: ManagerContext,
   { projectName, service, kept }: Readonly<Record<'projectName' | 'service' | 'kept', string>>,
-): string[] {
+): ServiceObject[] {
   const services = queries.services(projectName);
-  if (services.some((one) => one.name === service)) return [service];
+  const same = services.find((one) => one.name === service);
+  if (same !== undefined) return [same];
   const removedMs = queries.all('volume').find((one) => one.name === kept)?.createdMs;
-  return services.filter((one) => one.createdMs === removedMs).map((one) => one.name);
+  return services.filter((one) => one.createdMs === removedMs);
 }
 
 /** Deletes the removed volumes whose week is over. One that a container mounts stays until that has gone. */

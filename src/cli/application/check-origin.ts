@@ -57,8 +57,8 @@ export async function checkOrigin(
   else if (await leavesItsPart(context, target, { ...next, part }))
     note(
       context,
-      `warning: ${name} was deployed from ${known.dir}, and now gets this whole directory; ` +
-        `to undo that, deploy in ${part} again`,
+      `warning: ${name} was deployed from ${known.dir}, but this command sends a directory above it; ` +
+        `to keep its code, deploy in ${part}`,
     );
   return isDeepStrictEqual(originAfter(known, found.own), known) ? null : found.own;
 }

@@ -65,9 +65,10 @@ test('`volume add` inside a volume takes the files and their owner along', async
 });
 
 test("put-back of an anonymous volume fills the named one in its place, but no other service's", async () => {
-  const fileWith = (name: string, mount: string) => ({
+  const fileWith = (name: string, mount: string, workerMount = 'state:/read:ro') => ({
     'compose.yaml': `services:
   ${name}: {image: busybox, command: sleep 1d, stop_signal: KILL, volumes: ['${mount}']}
+  ${name}-worker: {image: busybox, command: sleep 1d, stop_signal: KILL, volumes: ['${workerMount}']}
 volumes: {state: {}}`,
   });
   const notes = laptopOf(world, 'notes', fileWith('old', '/state'), { seenAt: '/srv' });
@@ -77,10 +78,11 @@ volumes: {state: {}}`,
   const [hint] = /volume put-back [\w.-]+/.exec(await notes.ok('deploy'));
   notes.write(fileWith('web', 'state:/state'));
   await notes.ok('deploy');
-  expect(await notes.run(hint)).toEqual({
-    code: 1,
-    output: expect.stringContaining('no longer an anonymous'),
-  });
+  const refusal = { code: 1, output: expect.stringContaining('no longer an anonymous') };
+  expect(await notes.run(hint)).toEqual(refusal);
+  notes.write(fileWith('old', 'state:/state', 'state:/written'));
+  await notes.ok('deploy');
+  expect(await notes.run(hint)).toEqual(refusal);
   notes.write(fileWith('old', 'state:/state'));
   await notes.ok('deploy');
   await notes.ok(hint);

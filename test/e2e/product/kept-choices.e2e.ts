@@ -139,9 +139,11 @@ test('`deploy` warns of paths above a subdirectory, and of the top that replaces
   await push({
     'compose.yaml': fileOf({ web: idle('top') }),
     'shared.env': 'SHARED=yes',
+    'data/.gitkeep': '',
     'front/compose.yaml': fileOf({
       web: {
         ...idle('front'),
+        volumes: ['../data:/data'],
         env_file: ['../shared.env', '../own.env'].map((path) => ({ path, required: false })),
       },
     }),

@@ -1,9 +1,10 @@
-import { isAbsolute, relative, resolve } from 'node:path';
+import { basename, isAbsolute, relative, resolve } from 'node:path';
 import { isWithin } from '../../../base/absolute-path.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { firstOf } from '../../../base/units.ts';
 import type { LoadedProject } from '../../../deploy/load-project.ts';
 import { mountsOf } from '../../../deploy/mounts/project-mounts.ts';
+import { placeholders } from '../../../model/data/sent-files.ts';
 import type { Target } from '../../application/application.ts';
 import { originOfCheckout, trackedPaths } from '../../application/check-origin.ts';
 import type { ComposeFile } from '../../application/check-name.ts';
@@ -21,7 +22,9 @@ export async function pathsAboveWarnings(
   const dir = outside.length > 0 ? (await originOfCheckout(context, directory))?.dir : undefined;
   if (!dir) return [];
   const top = resolve(directory, dir.replaceAll(/[^/]+/g, '..'));
-  const unsent = (await trackedPaths(context, top)).filter((one) => !isWithin(directory, one));
+  const unsent = (await trackedPaths(context, top)).filter(
+    (one) => !isWithin(directory, one) && !placeholders.has(basename(one)),
+  );
   const above = outside
     .filter((path) => isWithin(top, path) && unsent.some((one) => isWithin(path, one)))
     .map((path) => relative(directory, path));
