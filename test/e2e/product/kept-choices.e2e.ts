@@ -149,7 +149,7 @@ test('`deploy` warns of paths above a subdirectory, and of the top that replaces
     }),
   });
   writeFileSync(join(world.dir, 'git/above/own.env'), '');
-  const first = await type('above/front', 'deploy -p front');
+  const first = await type('above/front', 'deploy -p front --grant');
   expect(first).toContain('the files in ../shared.env;');
   expect(await type('above', /from now on: flotilla (.*)/.exec(first)[1])).not.toContain(
     'was deployed from',
