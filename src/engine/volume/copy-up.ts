@@ -21,8 +21,11 @@ type Copying = {
 
 const linkSome = 'xargs -0r cp -lp --parents -t "$0"';
 const linkAll = `find . -type f -print0 | ${linkSome}`;
-/** With `-u`, cp skips the files that are linked already. */
-const copyAll = 'exec cp -au --reflink=auto . "$0"';
+/**
+ * With `-u`, cp skips the files that are linked already.
+ * NOTE: the cp of uutils 0.0.30 fails if its source is only a dot.
+ */
+const copyAll = 'exec cp -au --reflink=auto /proc/self/fd/3/. "$0"';
 const copySome = 'xargs -0r cp -au --parents -t "$0" && chown --reference=. "$0"';
 
 const tar = 'tar --numeric-owner --xattrs "--xattrs-include=*" -f -';
