@@ -10,7 +10,7 @@ const manifest = {
   description: 'The flotilla command alone, for laptops and pipelines that deploy to a server.',
   license: 'MIT',
   bin: { flotilla: 'bin/flotilla.cjs' },
-  engines: { node: '>=24' },
+  engines: { node: '>=26' },
 };
 
 /** What `setup`, `node add` and `swarm upgrade` need to install a package on a server. */

@@ -6,7 +6,7 @@ set -eu
 PATH=$PATH:$system_path
 
 getent group flotilla >/dev/null || groupadd --system flotilla
-rm -f "$home/.cache/node"
+rm -f "$home/.cache/node-26"
 "$home/packaging/find-node.sh" >/dev/null
 "$home/packaging/docker-link.sh" add || true
 

@@ -12,8 +12,8 @@ function fail(message) {
   process.exit(1);
 }
 
-if (Number.parseInt(process.versions.node, 10) < 24)
-  fail(`this needs Node.js 24 or later, not ${process.version}`);
+if (Number.parseInt(process.versions.node, 10) < 26)
+  fail(`this needs Node.js 26 or later, not ${process.version}`);
 // NOTE: Node.js has taken this option for its own, and has emptied the pipe.
 for (const [index, word] of args.entries()) {
   const file = word === '--env-file' ? args[index + 1] : /^--env-file=(.+)/.exec(word)?.[1];

@@ -10,6 +10,8 @@ need() { missing="$missing $1"; }
 has crun || has runc || need crun
 # crun before 1.9 refuses a hybrid cgroup layout; runc accepts it.
 [ ! -d /sys/fs/cgroup/unified ] || has runc || need runc
+# Node.js needs this library.
+ldconfig -p | grep -qF libatomic.so.1 || if has apt-get; then need libatomic1; else need libatomic; fi
 has conmon || need conmon
 has nft || need nftables
 has ip || if has apt-get; then need iproute2; else need iproute; fi

@@ -54,7 +54,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install --global "git+file://$PWD#$(git rev-parse HEAD)"
       - run: flotilla compose -f examples/fullstack/compose.yaml config --quiet
       - name: Put together what `flotilla setup` sends to a server

@@ -2,7 +2,7 @@
 name: counter
 services:
   web:
-    image: node:24-slim
+    image: node:26-slim
     command: [node, /app/server.js]
     volumes: ["./app:/app:ro"]
     ports: ["8082:3000"]

@@ -8,7 +8,7 @@
 name: fullstack
 
 x-app: &app
-  image: node:24-slim
+  image: node:26-slim
   working_dir: /app
   volumes:
     - ./app:/app:ro

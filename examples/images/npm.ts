@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
-/** The one that comes with Node 24. */
-const version = '11.6.2';
+/** The one that comes with Node 26. */
+const version = '11.21.3';
 /** Where this machine reaches the registry through a proxy with an authority of its own, containers do so too. */
 export const certificates = '/etc/ssl/certs/ca-certificates.crt';
 

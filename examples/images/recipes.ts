@@ -283,6 +283,8 @@ function node(): Recipe {
       'lts',
       'slim',
       'lts-slim',
+      // The examples of earlier releases ask for this tag.
+      '24-slim',
       ...versionTags(version, ['', '-slim', ...suiteTags(suite, ['', '-slim']).map((one) => `-${one}`)]),
     ],
   };

@@ -1,4 +1,4 @@
-FROM node:24-slim
+FROM node:26-slim
 # A new volume gets the owner of this directory.
 RUN mkdir /uploads && chown node /uploads
 WORKDIR /app

@@ -52,7 +52,6 @@ export function areSystemAuthoritiesTrusted(): boolean {
 export function trustSystemAuthorities(): void {
   if (isSystemTrusted) return;
   isSystemTrusted = true;
-  // NOTE: available since Node 24.5.
   tls.setDefaultCACertificates([
     ...new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')]),
   ]);

@@ -259,7 +259,7 @@ async function switchConnection(options: Switch): Promise<void> {
       });
     }
     const bytesMax = isUntrusted(remote) ? limits.untrustedRequestBytesMax : limits.requestBytesMax;
-    const { body, rest } = await readBeforeSwitch(request, socket, { head, bytesMax });
+    const body = await readBeforeSwitch(request, socket, bytesMax);
     const given = await route.handle({
       params,
       query,
@@ -272,14 +272,14 @@ async function switchConnection(options: Switch): Promise<void> {
     if (given.kind !== 'connection')
       throw new Error(`${route.path} has a protocol, but its reply is ${given.kind}`);
     const framing =
-      route.protocol === 'websocket' ? await acceptWebSocket(request, socket, rest) : undefined;
+      route.protocol === 'websocket' ? await acceptWebSocket(request, socket, head) : undefined;
     if (framing === undefined)
       socket.write(
         `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${route.protocol}\r\n` +
           (hasBeats ? `${beatsHeader}: 1\r\n\r\n` : '\r\n'),
       );
     isSwitched = true;
-    await given.serve(socket, rest, framing);
+    await given.serve(socket, head, framing);
   } catch (error) {
     const failure = JSON.stringify({ error: failureOf(error, log) });
     // NOTE: an upgraded connection no longer carries HTTP.

@@ -3,7 +3,6 @@ import type { Duplex } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { AppError } from '../base/app-error.ts';
 import { limits } from '../base/limits.ts';
-import { type BodyAndRest, decodeChunked } from './chunked-body.ts';
 import { createJsonCounter, type JsonCounts, jsonExcess } from '../base/json-limits.ts';
 
 const largeBytes = 256 * 1024;
@@ -112,76 +111,22 @@ export async function* atMost(
   }
 }
 
-/** Chunks are decoded from their start whenever more arrive, so there can't be many. */
-const chunkedBytesMax = 64 * 1024;
-
-/** Node.js 26 parses the body of an upgrade request like any other. Earlier versions leave it on the socket. */
-const isBodyParsed = Number.parseInt(process.versions.node) >= 26;
-
-type Upgrade = { readonly head: Uint8Array; readonly bytesMax: number };
-
 /**
- * Reads the body of an upgrade request. `rest`: what followed it. The socket is paused afterwards.
+ * Reads the body of an upgrade request. The socket is paused afterwards.
  * Errors: WIRE_BODY_TOO_LARGE, WIRE_LOST.
  */
 export async function readBeforeSwitch(
   request: IncomingMessage,
   socket: Duplex,
-  upgrade: Upgrade,
-): Promise<BodyAndRest> {
-  const size = Number(request.headers['content-length'] ?? 0);
-  if (size > upgrade.bytesMax) throw tooLarge(upgrade.bytesMax);
-  const reading = isBodyParsed
-    ? readFromRequest(request, socket, upgrade)
-    : readFromSocket(socket, { ...upgrade, size, isChunked: 'transfer-encoding' in request.headers });
-  return await new Promise<BodyAndRest>((resolve, reject) => {
+  bytesMax: number,
+): Promise<Uint8Array> {
+  if (Number(request.headers['content-length'] ?? 0) > bytesMax) throw tooLarge(bytesMax);
+  socket.pause();
+  const reading = readWhole(request.iterator({ destroyOnReturn: false }), bytesMax);
+  return await new Promise<Uint8Array>((resolve, reject) => {
     const lost = (): void => reject(disconnected());
     socket.once('close', lost);
     void reading.then(resolve, reject).finally(() => socket.off('close', lost));
-  });
-}
-
-async function readFromRequest(
-  request: IncomingMessage,
-  socket: Duplex,
-  { head, bytesMax }: Upgrade,
-): Promise<BodyAndRest> {
-  socket.pause();
-  return { body: await readWhole(request.iterator({ destroyOnReturn: false }), bytesMax), rest: head };
-}
-
-function readFromSocket(
-  socket: Duplex,
-  { head, bytesMax, size, isChunked }: Upgrade & { readonly size: number; readonly isChunked: boolean },
-): Promise<BodyAndRest> {
-  const chunks: Uint8Array[] = [];
-  let arrivedBytes = 0;
-  const add = (chunk: Uint8Array): BodyAndRest | null => {
-    chunks.push(chunk);
-    arrivedBytes += chunk.length;
-    if (arrivedBytes < size) return null;
-    const all = Buffer.concat(chunks);
-    if (!isChunked) return { body: all.subarray(0, size), rest: all.subarray(size) };
-    chunks.splice(0, chunks.length, all);
-    const decoded = decodeChunked(all);
-    const limit = Math.min(bytesMax, chunkedBytesMax);
-    if ((decoded?.body.length ?? arrivedBytes) > limit) throw tooLarge(limit);
-    return decoded;
-  };
-  return new Promise<BodyAndRest>((resolve, reject) => {
-    const take = (chunk: Uint8Array): boolean => {
-      try {
-        const complete = add(chunk);
-        if (complete === null) return false;
-        resolve(complete);
-      } catch (error) {
-        reject(error);
-      }
-      socket.pause();
-      socket.off('data', take);
-      return true;
-    };
-    if (!take(head)) socket.on('data', take);
   });
 }
 

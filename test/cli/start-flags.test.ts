@@ -28,11 +28,12 @@ test('a flag that Node.js does not know is left out, and the others stay', () =>
   expect(JSON.parse(printed)).toEqual([['--max-semi-space-size=2', '--v8-pool-size=1'], 'two words']);
 });
 
-test('another Node.js can be chosen, but not one that is too old', () => {
-  const { stderr, status } = spawnSync(path, ['version'], {
+test('a chosen Node.js that is too old is skipped with a warning', () => {
+  const { stdout, stderr, status } = spawnSync(path, ['version'], {
     encoding: 'utf8',
     env: { ...process.env, FLOTILLA_NODEJS: '/bin/false' },
   });
-  expect(stderr).toBe('flotilla: FLOTILLA_NODEJS (/bin/false) is not Node.js 24 or later\n');
-  expect(status).toBe(1);
+  expect(stderr).toContain('warning: FLOTILLA_NODEJS (/bin/false) is not Node.js 26 or later');
+  expect(stdout).toContain('(Node.js v26.');
+  expect(status).toBe(0);
 });

@@ -43,7 +43,7 @@ export function writeSite(
   { project = 'shop', service = 'web' }: { readonly project?: string; readonly service?: string } = {},
 ): string[] {
   const web = {
-    image: 'node:24',
+    image: 'node:26',
     // As the first process, it would ignore the signal.
     init: true,
     command: ['node', '-e', server],

@@ -112,7 +112,7 @@ async function openInternet(lab: Lab) {
     ): Promise<string> => {
       const { routes, ...files } = applications(dns.secretFile)[name];
       const service = {
-        image: 'node:24',
+        image: 'node:26',
         init: true,
         command: ['node', '-e', server],
         environment: { RELEASE: `${name}-${version}` },

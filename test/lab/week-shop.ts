@@ -134,7 +134,7 @@ export const shopFiles: Record<string, string> = {
   '.env': '# Not committed.\nDB_PASSWORD="production\'s secret"\nGREETING=hello\nMAIL_KEY=first-key\n',
   'compose.yaml': composeFile,
   'compose.override.yaml': overrideFile,
-  Dockerfile: 'FROM node:24\nWORKDIR /app\nCOPY *.js *.json ./\n',
+  Dockerfile: 'FROM node:26\nWORKDIR /app\nCOPY *.js *.json ./\n',
   'db.js': database,
   'web.js': web,
   'migrate.js': `require('./db')(\`

@@ -46,7 +46,13 @@ function commandsOf(lines: readonly string[]): readonly Command[] {
  */
 export function hasLines(printed: string, shown: readonly string[]): boolean {
   const patterns = shown.map(
-    (line) => new RegExp(`^${squeeze(line).split(/ ?… ?/).map(RegExp.escape).join('.*')}$`),
+    (line) =>
+      new RegExp(
+        `^${squeeze(line)
+          .split(/ ?… ?/)
+          .map((part) => RegExp.escape(part))
+          .join('.*')}$`,
+      ),
   );
   let found = 0;
   for (const line of printed.split('\n')) if (patterns[found]?.test(squeeze(line)) === true) found += 1;

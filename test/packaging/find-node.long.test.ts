@@ -35,7 +35,7 @@ function addNode(path: string, version: string): void {
 }
 
 function pinFallback(): void {
-  addNode(fallback, '24.0.0');
+  addNode(fallback, '26.0.0');
   const cwd = join(dir, 'node_modules');
   const line = execFileSync('sha256sum', [fallback.replace('node_modules/', '')], {
     cwd,
@@ -54,32 +54,32 @@ function launched(): string {
 /** The search also looks in the system's directories. */
 const hasSystemNode = ['/usr/local/bin/node', '/usr/bin/node'].some(
   (path) =>
-    existsSync(path) && execFileSync(path, ['--version'], { encoding: 'utf8' }).startsWith('v24.'),
+    existsSync(path) && execFileSync(path, ['--version'], { encoding: 'utf8' }).startsWith('v26.'),
 );
 
-test("the machine's Node.js 24 comes before the copy from npm, also behind an older one", () => {
+test("the machine's Node.js 26 comes before the copy from npm, also behind an older one", () => {
   pinFallback();
-  addNode('a/node', '20.1.0');
-  addNode('b/node', '24.3.0');
+  addNode('a/node', '24.21.0');
+  addNode('b/node', '26.3.0');
   expect(launched()).toBe('b/node');
 });
 
 test('the choice is kept until that Node.js is replaced', () => {
-  addNode('b/node', '24.3.0');
+  addNode('b/node', '26.3.0');
   expect(launched()).toBe('b/node');
-  addNode('a/node', '24.4.0');
+  addNode('a/node', '26.4.0');
   expect(launched()).toBe('b/node');
-  addNode('b/node', '20.1.0');
+  addNode('b/node', '24.21.0');
   utimesSync(join(dir, 'b/node'), 1000, 1000);
   expect(launched()).toBe('a/node');
 });
 
 test(
   'the copy from npm is the fallback, and only with its digest',
-  skipUnless(!hasSystemNode, 'this machine has its own Node.js 24'),
+  skipUnless(!hasSystemNode, 'this machine has its own Node.js 26'),
   () => {
-    addNode('a/node', '20.1.0');
-    addNode(fallback, '24.0.0');
+    addNode('a/node', '24.21.0');
+    addNode(fallback, '26.0.0');
     expect(launched()).toContain('does not have the digest');
     pinFallback();
     expect(launched()).toBe(fallback);

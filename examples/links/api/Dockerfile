@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 # The packages are installed again only when one of these two files has changed, and then from npm's cache.
 COPY package.json package-lock.json ./

@@ -76,6 +76,7 @@ export function runOverSsh(target: SshTarget, command: string, environment: Envi
   // NOTE: the stream closes, but never emits `end`. At `end`, Node.js shuts down the socket of an HTTP/2 session that
   // may still write, and then fails with ERR_INTERNAL_ASSERTION.
   const output = child.stdout?.pipe(new PassThrough(), { end: false });
+  // @ts-expect-error Node.js also takes a pair of its own streams, which its types lack.
   const stream = Duplex.from({ readable: output, writable: child.stdin });
   child.stdout?.on('close', () => stream.destroy());
   stream.on('close', () => child.stdout?.destroy());

@@ -93,9 +93,9 @@ export function createDockerHttp(
     busy?.add(socket);
     const context = { log: options.log, signal };
     socket.on('error', () => socket.destroy());
-    void readBeforeSwitch(request, socket, { head, bytesMax: limits.dockerRequestBytesMax })
-      .then(({ body, rest }) => {
-        if (rest.length > 0) socket.unshift(rest);
+    void readBeforeSwitch(request, socket, limits.dockerRequestBytesMax)
+      .then((body) => {
+        if (head.length > 0) socket.unshift(head);
         return answer(request, { signal, body: Readable.from([body]) });
       })
       .catch((error: unknown) => failureReply(error, context))

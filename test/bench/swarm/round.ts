@@ -18,7 +18,7 @@ type Task = {
   Status: { State: string };
 };
 
-const images = ['busybox', 'nginx:stable', 'node:24-slim', 'postgres:15', 'redis:8'];
+const images = ['busybox', 'nginx:stable', 'node:26-slim', 'postgres:15', 'redis:8'];
 const waitMsMax = 180_000;
 const settleMs = 10_000;
 

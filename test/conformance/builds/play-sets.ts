@@ -89,12 +89,10 @@ function differencesOf(wanted: unknown, got: unknown, place: string = ''): reado
     return stableText(wanted) === stableText(got)
       ? []
       : [`${place}: expected ${stableText(wanted).slice(0, 200)}, got ${stableText(got).slice(0, 200)}`];
-  return (
-    [...new Set([...Object.keys(wanted), ...Object.keys(got)])]
-      // We also report the line of errors for which the reference has none.
-      .filter((key) => !unjudged.has(key) && !(key === 'line' && wanted[key] === undefined))
-      .flatMap((key) => differencesOf(wanted[key], got[key], place === '' ? key : `${place}.${key}`))
-  );
+  return [...new Set([...Object.keys(wanted), ...Object.keys(got)])]
+    // We also report the line of errors for which the reference has none.
+    .filter((key) => !unjudged.has(key) && !(key === 'line' && wanted[key] === undefined))
+    .flatMap((key) => differencesOf(wanted[key], got[key], place === '' ? key : `${place}.${key}`));
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

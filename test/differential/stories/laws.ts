@@ -109,24 +109,22 @@ function waitsForDependencies(turn: Turn, { before, after }: Outcome): Finding[]
     services[name]?.deploy?.replicas !== 0 &&
     !step.includes(`${name}=0`) &&
     isBroken(JSON.stringify(services[name] ?? ''));
-  return (
-    after.containers
-      .filter(({ id, state }) => state !== 'created' && !before.containers.some((one) => one.id === id))
-      // A container in the network of its dependency is made anew when that one is rolled back.
-      .filter(
-        ({ service, variables }) =>
-          definitionOf(turn, service).network_mode === undefined ||
-          !containersOf(before, service).some((one) => isDeepStrictEqual(one.variables, variables)),
-      )
-      .filter(({ service }) =>
-        Object.entries(services[service.replace(/^[^_]+_/, '')]?.depends_on ?? {}).some(failsToWait),
-      )
-      .map(({ service }) => ({
-        aspect: 'law 1',
-        service,
-        text: 'it has started, although its dependency has failed',
-      }))
-  );
+  return after.containers
+    .filter(({ id, state }) => state !== 'created' && !before.containers.some((one) => one.id === id))
+    // A container in the network of its dependency is made anew when that one is rolled back.
+    .filter(
+      ({ service, variables }) =>
+        definitionOf(turn, service).network_mode === undefined ||
+        !containersOf(before, service).some((one) => isDeepStrictEqual(one.variables, variables)),
+    )
+    .filter(({ service }) =>
+      Object.entries(services[service.replace(/^[^_]+_/, '')]?.depends_on ?? {}).some(failsToWait),
+    )
+    .map(({ service }) => ({
+      aspect: 'law 1',
+      service,
+      text: 'it has started, although its dependency has failed',
+    }));
 }
 
 /** Law 2: a dry run says what the run will do. It can't know the result of a build or a pull. */

@@ -134,8 +134,8 @@ test('busybox and debian run a shell', async () => {
 });
 
 test('node runs a script, and other commands directly', async () => {
-  expect(await output(await run('node:24-slim', { command: ['-p', '1 + 1'] }))).toBe('2');
-  expect(await output(await run('node:24-slim', { command: ['id', '-un'], user: 'node' }))).toBe('node');
+  expect(await output(await run('node:26-slim', { command: ['-p', '1 + 1'] }))).toBe('2');
+  expect(await output(await run('node:26-slim', { command: ['id', '-un'], user: 'node' }))).toBe('node');
 });
 
 test('redis runs as its own user and keeps its data in /data', async () => {

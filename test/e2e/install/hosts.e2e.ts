@@ -58,7 +58,7 @@ test('the images that the demo loads serve a later daemon that has no registry',
     'busybox:latest',
     'nginx:latest',
     'nginx:stable',
-    'node:24-slim',
+    'node:26-slim',
     'postgres:15',
     'redis:8',
   ]);

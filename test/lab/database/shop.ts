@@ -35,7 +35,7 @@ createServer(({ method, url }, response) => {
 
 const files = {
   Dockerfile:
-    'FROM node:24\nWORKDIR /app\nCOPY . .\nRUN mkdir uploads\nEXPOSE 3000\nCMD ["node", "web.js"]\n',
+    'FROM node:26\nWORKDIR /app\nCOPY . .\nRUN mkdir uploads\nEXPOSE 3000\nCMD ["node", "web.js"]\n',
   'package.json': '{"type": "module"}\n',
   'postgres.js': readFileSync(join(home, 'examples/shop/postgres.js'), 'utf8'),
   'query.js': query,

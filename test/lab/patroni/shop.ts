@@ -61,7 +61,7 @@ export function exampleFiles(): Record<string, string> {
 export const shopFiles: Record<string, string> = {
   ...exampleFiles(),
   'compose.yaml': composeFile,
-  'app/Dockerfile': 'FROM node:24\nWORKDIR /app\nCOPY . .\n',
+  'app/Dockerfile': 'FROM node:26\nWORKDIR /app\nCOPY . .\n',
   'app/package.json': '{"type": "module"}\n',
   'app/postgres.js': readFileSync(join(examples, 'shop/postgres.js'), 'utf8'),
   'app/query.js': query,

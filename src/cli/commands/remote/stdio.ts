@@ -33,6 +33,7 @@ async function runDial(_: Parsed, context: CliContext): Promise<void> {
 
 async function runServe(_: Parsed, context: CliContext): Promise<void> {
   await ensureDaemon(context);
+  // @ts-expect-error Node.js also takes a pair of its own streams, which its types lack.
   const stream = Duplex.from({ readable: context.stdin, writable: process.stdout });
   await serveSharedStream(stream, () =>
     connect({ path: socketPathOf(localDaemon(context.env).env), allowHalfOpen: true }),

@@ -2,17 +2,12 @@ import { join } from 'node:path';
 import Dockerode from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeWorld } from '../product/world.ts';
-import { condaPrefix, hasMicromamba, noMicromamba } from '../programs.ts';
 
-// Node.js 26 has changed where the body of an upgrade request arrives, and all these calls send such a request.
-test('`exec` and `run` work with Node.js 26, also through the API of Docker', async ({ skip }) => {
-  skip(!hasMicromamba, noMicromamba);
-  process.env['FLOTILLA_NODEJS'] = join(await condaPrefix('nodejs=26'), 'bin', 'node');
+// All these calls send an upgrade request with a body.
+test('`exec` and `run` get their options and their input, also through the API of Docker', async () => {
   const world = await makeWorld();
   onTestFinished(() => world.close(), 60_000);
   await world.ok(['run', '-d', '--name', 'box', '--stop-signal', 'KILL', 'busybox', 'sleep', '600']);
-  const version = JSON.parse((await world.ok(['version', '--format', 'json'])).stdout);
-  expect(version.Server.NodeVersion).toMatch(/^v?26\./);
 
   const input = new Uint8Array(4_000_000);
   expect((await world.ok(['exec', '-i', 'box', 'wc', '-c'], { input })).stdout).toBe('4000000\n');
