@@ -10,8 +10,7 @@ out=$(cd "$1" && pwd -P)
 shift
 [ $# -gt 0 ] || set -- amd64 arm64
 formats=${PACKAGE_FORMATS:-deb tar client} level=${PACKAGE_LEVEL:-6}
-node=$("$home/packaging/find-node.sh")
-version=$("$node" -p 'require(process.argv[1]).version' "$home/package.json")
+version=$(version_of "$home")
 # The same commit gives the same files.
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$home" log -1 --format=%ct 2>/dev/null || date +%s)}
 work=$(mktemp -d)

@@ -13,6 +13,7 @@ fail() {
 has() { command -v "$1" >/dev/null; }
 has_systemd() { [ -d /run/systemd/system ]; }
 has_debian_package() { [ -x /usr/lib/flotilla/bin/flotilla ]; }
+version_of() { sed -n 's/^ *"version": *"\(.*\)".*/\1/p' "$1/package.json" 2>/dev/null; }
 
 # Leaves out the extended attributes of a Mac, of which GNU's tar would warn, and the `._` files that hold them.
 plain_tar() { COPYFILE_DISABLE=1 tar --no-xattrs "$@"; }

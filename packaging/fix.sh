@@ -2,7 +2,6 @@
 # `flotilla doctor --fix`: installs the programs that are missing and, where systemd runs, the group and the service.
 set -eu
 . "${0%/*}/common.sh"
-version_of() { sed -n 's/^ *"version": *"\(.*\)".*/\1/p' "$1/package.json" 2>/dev/null; }
 is_newer() { [ "$(printf '%s\n' "$(version_of "$home")" "$(version_of "$prefix")" | sort -V | tail -n 1)" != "$(version_of "$prefix")" ]; }
 is_complete() { [ -e /etc/systemd/system/flotilla.service ] && getent group flotilla >/dev/null; }
 

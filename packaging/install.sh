@@ -18,10 +18,10 @@ if [ "$home" != "$prefix" ]; then
   rm -rf "$prefix.new" "$prefix.old"
   trap 'rm -rf "$prefix.new" "$prefix.old"' EXIT
   "$home/packaging/stage.sh" "$prefix.new"
-  "$prefix.new/bin/flotilla" --help >/dev/null || fail "the new version does not run on this machine; nothing was changed"
 fi
 "$home/packaging/dependencies.sh"
 if [ "$home" != "$prefix" ]; then
+  "$prefix.new/bin/flotilla" --help >/dev/null || fail "the new version does not run on this machine, so it was not installed"
   # After a power cut, the new version must not have empty files.
   sync -f "$prefix.new"
   [ ! -e "$prefix" ] || mv "$prefix" "$prefix.old"

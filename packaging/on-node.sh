@@ -46,7 +46,7 @@ start_at_boot() {
 }
 install_deb() {
   has apt-get || fail "this machine has no apt-get; use the tarball"
-  [ -s "$here/NODE_ID" ] || apt_get update || true
+  apt_get update || true
   apt_get install -y --reinstall --allow-downgrades --no-remove -o APT::Sandbox::User=root "$1"
 }
 # Completes the work of a dpkg that was interrupted, without which apt installs nothing.

@@ -48,9 +48,10 @@ test('the installer, the Debian package and doctor know the same programs', () =
     .match(/^(Depends|Recommends|Suggests):.*/gm)!
     .join()
     .split(/[ ,|]+/);
-  // The alternative to crun, Fedora's names for two packages, and a package that Debian always has.
+  // The alternative to crun, Fedora's names for three packages, and a package that Debian always has.
   expect(installed.filter((one) => !debian.includes(one!))).toEqual([
     'runc',
+    'libatomic',
     'iproute',
     'bind-utils',
     'util-linux',

@@ -3,7 +3,7 @@
 # gets the npm packages, and DIR/demo-images the base images.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-# With an older Node.js, npm would skip the binaries that require 24.
+# With an older Node.js, npm would skip the binaries that require 26.
 export PATH=$PWD/node_modules/.bin:$PATH
 parts=$1
 recipe=$(cat package-lock.json examples/images/*.ts examples/images/files/* "$0" | sha256sum)

@@ -179,6 +179,7 @@ like_rented() {
   key="ssh-ed25519 $(word vm.key)"
   meet_host
   echo 'deb [trusted=yes] file:/srv/packages ./' >/etc/apt/sources.list
+  check 'the server lacks the library of Node.js' apt-get purge -qq libatomic1
   check "the server lacks Flotilla's programs" dpkg --purge --force-depends docker.io containerd runc crun conmon \
     nftables tini haproxy rsync restic
   install -D -m 644 <(echo "$key") /root/.ssh/authorized_keys

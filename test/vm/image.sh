@@ -19,7 +19,7 @@ if [ "$arch" = amd64 ]; then
   [ "$suite" = bookworm ] || packages+=,rust-coreutils,sudo-rs
 fi
 # The machine has no network, so the suite `setup` installs these from a directory.
-spare='crun conmon nftables tini haproxy rsync restic bind9-dnsutils'
+spare='crun conmon nftables tini haproxy rsync restic bind9-dnsutils libatomic1'
 recipe="$suite $packages $(sha256sum "$0" | cut -d' ' -f1)"
 [ "$(cat "$file.recipe" 2>/dev/null)" = "$recipe" ] && exit 0
 
