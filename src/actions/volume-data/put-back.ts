@@ -90,20 +90,8 @@ async function targetFor(
   const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
   if (projectName !== undefined && path !== undefined) {
     const heirs = heirsOf(context, { projectName, service: key, kept });
-    const withSource = heirs.filter((one) => sourceAt(one, path) !== undefined);
-    const candidates = heirs.filter((one) => !withSource.includes(one)).map((one) => one.name);
-    const slots = context.queries
-      .tasks(projectName)
-      .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
-        candidates.includes(serviceName) && String(slot) === number && at !== null
-          ? { source, slot, nodeId: at }
-          : [],
-      );
-    const [found, ...others] = (await anonymousVolumesOf(context, slots)).filter(
-      (one) => one.target === path,
-    );
-    const [heir] = withSource;
-    if (found === undefined && heir !== undefined) {
+    const heir = heirs.find((one) => sourceAt(one, path) !== undefined);
+    if (heir !== undefined) {
       // A renamed service is only a guess, and a named volume can't take the files of several containers.
       const isSure = heir.name === key && number === '1';
       const successor = isSure ? ownVolumeAt(context.queries.view(), heir, path) : null;
@@ -113,6 +101,16 @@ async function targetFor(
         hintToRead(kept),
       );
     }
+    const slots = context.queries
+      .tasks(projectName)
+      .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
+        heirs.some((one) => one.name === serviceName) && String(slot) === number && at !== null
+          ? { source, slot, nodeId: at }
+          : [],
+      );
+    const [found, ...others] = (await anonymousVolumesOf(context, slots)).filter(
+      (one) => one.target === path,
+    );
     const owner = context.queries.get('service', found?.slot?.split('/')[0] ?? '');
     if (found === undefined || owner === null || others.some((one) => one.slot !== found.slot))
       throw backupFailure(
