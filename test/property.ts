@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Properties are tested with the same values each time, so that a new failure is caused by the current

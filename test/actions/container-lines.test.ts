@@ -51,7 +51,7 @@ test('the parts of a very long line stay together', async () => {
 test('any number of logs is merged in order', async () => {
   const logs = fc.array(fc.array(fc.integer({ min: 0, max: 50 })), { maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(logs, async (times) => {
+    fc.property(logs, async (times) => {
       const sorted = times.map((one) => one.toSorted((a, b) => a - b));
       const containers = sorted.map((one) =>
         container(

@@ -19,7 +19,7 @@ test('the bytes of one step reach the other, however they are divided', async ()
     maxLength: 12,
   });
   await fc.assert(
-    fc.asyncProperty(sizes, async (all) => {
+    fc.property(sizes, async (all) => {
       const chunks = all.map((size) => randomBytes(size));
       let received: Uint8Array[] = [];
       const sender = stepOf(async ({ write }) => {

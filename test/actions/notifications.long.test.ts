@@ -103,13 +103,13 @@ describe('a message', () => {
     });
   });
 
-  test('fits the limits of Discord and ntfy, whatever it says', () => {
+  test('fits the limits of Discord and ntfy, whatever it says', async () => {
     const text = fc.string({ unit: 'binary', maxLength: 400, size: 'max' });
     const notices = fc.array(fc.record({ subject: text, text, fix: text }), {
       minLength: 1,
       maxLength: 20,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(notices, (all) => {
         const message = messageOf(...all.map((one) => ({ ...notice, ...one })));
         const json = (type: string) =>

@@ -73,7 +73,7 @@ describe('an assignment never removes what it does not mention', () => {
     });
     expect(volumes).toHaveLength(3);
     await fc.assert(
-      fc.asyncProperty(part, fc.option(refused), async ({ tasks, hasNetworks, hasVolumes }, from) => {
+      fc.property(part, fc.option(refused), async ({ tasks, hasNetworks, hasVolumes }, from) => {
         const some: NodeObjects = {
           tasks: one.objects.tasks.filter((_, index) => tasks.includes(index)),
           networks: hasNetworks ? one.objects.networks : [],

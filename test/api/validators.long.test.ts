@@ -38,7 +38,22 @@ const odd = [
   {},
   { a: 1 },
 ];
+
+/** Texts for each pattern in the shapes. */
 const matching = new Map<string, string[]>();
+for (const { shape } of [...rowsOf('refused', refusing), ...rowsOf('dropped', dropping), agent])
+  for (const pattern of patternsIn(shape))
+    if (!matching.has(pattern))
+      matching.set(
+        pattern,
+        await fc.sample(fc.stringMatching(new RegExp(pattern)), { seed: 1, numRuns: 5 }),
+      );
+
+function patternsIn(value: unknown): string[] {
+  return Object.entries(typeof value === 'object' && value !== null ? value : {}).flatMap(([key, one]) =>
+    key === 'pattern' && typeof one === 'string' ? one : patternsIn(one),
+  );
+}
 
 function pick<T>(random: Random, values: readonly T[]): T {
   return values[Math.floor(random.float() * values.length)] as T;
@@ -47,11 +62,7 @@ function pick<T>(random: Random, values: readonly T[]): T {
 function leafOf(schema: Readonly<Record<string, unknown>>, random: Random): unknown {
   const { type, pattern, minimum = 0, maximum = 9 } = schema;
   if (Array.isArray(schema['enum'])) return pick(random, schema['enum']);
-  if (typeof pattern === 'string') {
-    if (!matching.has(pattern))
-      matching.set(pattern, fc.sample(fc.stringMatching(new RegExp(pattern)), { seed: 1, numRuns: 5 }));
-    return pick(random, matching.get(pattern) ?? []);
-  }
+  if (typeof pattern === 'string') return pick(random, matching.get(pattern) ?? []);
   if (type === 'integer' || type === 'number') return pick(random, [minimum, maximum]);
   return schema['const'] ?? { string: 'text', boolean: true }[String(type)] ?? null;
 }

@@ -8,8 +8,8 @@ test('encodes the example of RFC 4648, also from the middle of a buffer', () => 
   expect(base64FromBytes(new TextEncoder().encode('..fooba..').subarray(2, 7))).toBe('Zm9vYmE=');
 });
 
-test('decoding returns what was encoded, as plain bytes', () => {
-  fc.assert(
+test('decoding returns what was encoded, as plain bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       expect(bytesFromBase64(base64FromBytes(bytes))).toStrictEqual(bytes);
     }),

@@ -6,9 +6,9 @@ type Item = { readonly id: string };
 
 const idOf = (number: number): string => String(number).padStart(4, '0');
 
-test('a list in parts has the same objects as a plain one after any changes', () => {
+test('a list in parts has the same objects as a plain one after any changes', async () => {
   const ids = fc.uniqueArray(fc.nat(2000).map(idOf), { maxLength: 600 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.record({ put: ids, drop: ids }), { maxLength: 5 }), (history) => {
       const plain = new Map<string, Item>();
       let chunks: Chunks<Item> = [];

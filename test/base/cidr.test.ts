@@ -29,8 +29,8 @@ const cidr = (text: string): Cidr => parseCidr(text) ?? expect.unreachable(text)
 const ip = (text: string): Ip => parseIp(text) ?? expect.unreachable(text);
 
 describe('addresses', () => {
-  test('a formatted address parses to the same address and bytes', () => {
-    fc.assert(
+  test('a formatted address parses to the same address and bytes', async () => {
+    await fc.assert(
       fc.property(ips, (one) => {
         expect(parseIp(formatIp(one))).toEqual(one);
         expect(ipFromBytes(ipToBytes(one))).toEqual(one);
@@ -39,13 +39,13 @@ describe('addresses', () => {
     );
   });
 
-  test('accepts the same addresses as Node, except for zones and leading zeros', () => {
+  test('accepts the same addresses as Node, except for zones and leading zeros', async () => {
     const texts = fc.oneof(
       fc.string({ unit: fc.constantFrom('0', '1', 'f', ':', '.', '25', '::'), maxLength: 18 }),
       fc.ipV6(),
       fc.ipV4(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         expect(parseIp(text) !== null).toBe(isIP(text) !== 0);
       }),
@@ -92,16 +92,16 @@ describe('networks', () => {
     expect(formatCidr(cidr('fd00::7/64'))).toBe('fd00::/64');
   });
 
-  test('two networks overlap if and only if one contains the other', () => {
-    fc.assert(
+  test('two networks overlap if and only if one contains the other', async () => {
+    await fc.assert(
       fc.property(cidrs, cidrs, (a, b) => {
         expect(cidrOverlaps(a, b)).toBe(cidrContains(a, b) || cidrContains(b, a));
       }),
     );
   });
 
-  test('the first and last addresses are inside, the ones next to them outside', () => {
-    fc.assert(
+  test('the first and last addresses are inside, the ones next to them outside', async () => {
+    await fc.assert(
       fc.property(cidrs, (one) => {
         expect(cidrHasIp(one, one)).toBe(true);
         expect(cidrHasIp(one, cidrLast(one))).toBe(true);
@@ -185,11 +185,11 @@ describe('free subnets', () => {
     expect(found === null ? null : formatCidr(found)).toBe(free);
   });
 
-  test('the result is the lowest free subnet in the pool', () => {
+  test('the result is the lowest free subnet in the pool', async () => {
     const small = fc
       .tuple(fc.nat(255), fc.integer({ min: 25, max: 32 }))
       .map(([last, prefix]) => cidrOf({ family: 4, value: BigInt(last) }, prefix));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(small, { maxLength: 12 }),
         fc.integer({ min: 25, max: 32 }),

@@ -21,9 +21,9 @@ function valuesOf(value: unknown): number {
   );
 }
 
-test('values are counted wherever JSON is cut, and whatever its strings contain', () => {
+test('values are counted wherever JSON is cut, and whatever its strings contain', async () => {
   const text = fc.string({ unit: fc.constantFrom('"', '\\', ',', '[', '{', 'ü') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(text, fc.jsonValue(), text), fc.nat(40), (value, cut) => {
       const bytes = Buffer.from(JSON.stringify(value));
       const count = createJsonCounter();
@@ -59,7 +59,7 @@ test('a large request arrives whole, wherever it is cut', async () => {
   const text = '€,'.repeat(100_000);
   const bytes = Buffer.from(JSON.stringify(text));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(bytes.length),
       async (cut) =>
         (await readJsonBody(Readable.from([bytes.subarray(0, cut), bytes.subarray(cut)]))) === text,

@@ -30,8 +30,8 @@ const histories = fc
     );
   });
 
-test('a list that follows another one gives the same as a new one, and derives only what is new', () => {
-  fc.assert(
+test('a list that follows another one gives the same as a new one, and derives only what is new', async () => {
+  await fc.assert(
     fc.property(histories, (lists) => {
       let derivations = 0;
       const textOf = (one: Item): string => {
@@ -58,8 +58,8 @@ test('a list that follows another one gives the same as a new one, and derives o
   );
 });
 
-test('a sorted list with changes is equal to one that is sorted afterwards', () => {
-  fc.assert(
+test('a sorted list with changes is equal to one that is sorted afterwards', async () => {
+  await fc.assert(
     fc.property(histories, (lists) => {
       let now: readonly Item[] = [];
       for (const list of lists) {
@@ -89,8 +89,8 @@ test('equal objects of an earlier list are kept', () => {
   expect(kept.map((one) => before.indexOf(one))).toEqual([1, -1]);
 });
 
-test('lists that are made from one another give the same as new ones', () => {
-  fc.assert(
+test('lists that are made from one another give the same as new ones', async () => {
+  await fc.assert(
     fc.property(histories, (lists) => {
       const copies = (one: Item): readonly Item[] => Array.from({ length: one.size }, () => one);
       const [mapped, flat] = [mappedList((one: Item) => ({ of: one })), joinedLists(copies)];

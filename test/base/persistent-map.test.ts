@@ -19,8 +19,8 @@ function run(list: readonly Step[]): { map: PersistentMap<number>; model: Map<st
   return { map, model };
 }
 
-test('it has the same content as a mutable map after the same operations', () => {
-  fc.assert(
+test('it has the same content as a mutable map after the same operations', async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const { map, model } = run(list);
       expect(map.size).toBe(model.size);
@@ -31,8 +31,8 @@ test('it has the same content as a mutable map after the same operations', () =>
   );
 });
 
-test("changes don't affect earlier versions", () => {
-  fc.assert(
+test("changes don't affect earlier versions", async () => {
+  await fc.assert(
     fc.property(steps, steps, (first, second) => {
       const { map, model } = run(first);
       let later = map;
@@ -51,14 +51,14 @@ test('maps with equal content iterate in the same order', () => {
   expect([...backward.keys()]).toEqual([...forward.keys()]);
 });
 
-test('keys with equal hashes can coexist', () => {
+test('keys with equal hashes can coexist', async () => {
   // Found by brute force: the two keys in each line have the same hash.
   const alike = [
     ['key-126wu', 'key-1dwfa'],
     ['key-126wv', 'key-1dwfb'],
     ['key-126ww', 'key-1dwfc'],
   ].flat();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({ key: fc.constantFrom(...alike), value: fc.option(fc.integer(), { nil: null }) }),
@@ -75,10 +75,10 @@ test('keys with equal hashes can coexist', () => {
   );
 });
 
-test('the differences of two maps are the values that only one of them has', () => {
+test('the differences of two maps are the values that only one of them has', async () => {
   const only = (a: PersistentMap<number>, b: PersistentMap<number>): number[] =>
     [...a].flatMap(([key, value]) => (b.get(key) === value ? [] : value));
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, fc.nat(2_000), (first, second, size) => {
       const many = Array.from({ length: size }, (_, value) => ({ key: `${value}`, value }));
       const { map } = run([...many, ...first]);

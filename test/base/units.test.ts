@@ -28,8 +28,8 @@ test.for([
   expect(read.ok ? formatDuration(read.value) : '!').toBe(want);
 });
 
-test('a formatted duration parses to the same value', () => {
-  fc.assert(
+test('a formatted duration parses to the same value', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 63n) + 1n, max: 2n ** 63n - 1n }), (nanos) => {
       const read = parseDuration(formatDuration(nanos));
       return read.ok && read.value === nanos;
@@ -61,8 +61,8 @@ test.for([
   expect(read.ok ? read.value : '!').toBe(want);
 });
 
-test('a formatted size is close to the original', () => {
-  fc.assert(
+test('a formatted size is close to the original', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 50 }), (bytes) => {
       const read = ramInBytes(humanSize(bytes).toLowerCase());
       return read.ok && read.value >= bytes * 0.9;

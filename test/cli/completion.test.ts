@@ -66,7 +66,7 @@ test('any words get an answer', async () => {
     'help',
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(word, { maxLength: 5 }), async (words) => {
+    fc.property(fc.array(word, { maxLength: 5 }), async (words) => {
       expect(await completed(words)).toMatch(/:\d$/);
     }),
   );

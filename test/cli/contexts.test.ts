@@ -97,9 +97,9 @@ describe('addresses', () => {
     expect(() => sshTargetOf(address, 'DOCKER_HOST')).toThrow(message);
   });
 
-  test('no address gives ssh an option, or a character of the shell', () => {
+  test('no address gives ssh an option, or a character of the shell', async () => {
     const part = fc.string({ unit: fc.constantFrom(...'ab-@:%20$`; \n.[]'.split('')) });
-    fc.assert(
+    await fc.assert(
       fc.property(part, (rest) => {
         const target = attempt(() => sshTargetOf(`ssh://${rest}`, ''));
         expect(`${target?.user ?? 'a'} ${target?.host ?? 'a'}`).toMatch(/^\w[\w.@-]* [\w:][\w.:-]*$/);

@@ -168,8 +168,8 @@ function play(given: History): string[] {
   return trace;
 }
 
-test('an update takes the same steps at the same times, and shows the same, as if no slot were skipped', () => {
-  fc.assert(
+test('an update takes the same steps at the same times, and shows the same, as if no slot were skipped', async () => {
+  await fc.assert(
     fc.property(history, (given) => {
       vi.restoreAllMocks();
       const trace = play(given);

@@ -128,8 +128,8 @@ const histories = fc.property(fc.array(step, { minLength: 15, maxLength: 40 }), 
 
 afterEach(() => vi.restoreAllMocks());
 
-test('each node has its assignment, whatever rounds cover, and after elections, restarts and restores', () => {
-  fc.assert(histories, { numRuns: Number(process.env['RUNS'] ?? 60) });
+test('each node has its assignment, whatever rounds cover, and after elections, restarts and restores', async () => {
+  await fc.assert(histories, { numRuns: Number(process.env['RUNS'] ?? 60) });
 }, 600_000);
 
 test.for<[string, () => unknown]>([
@@ -138,10 +138,11 @@ test.for<[string, () => unknown]>([
     () => vi.spyOn(Section.prototype, 'version', 'get').mockReturnValue('1'),
   ],
   ['a directory that misses changes', () => vi.spyOn(Directory.prototype, 'note').mockReturnValue()],
-])('that check finds %s', { timeout: 120_000 }, ([, inject]) => {
+])('that check finds %s', { timeout: 120_000 }, async ([, inject]) => {
   inject();
-  const { errorInstance } = fc.check(histories, { numRuns: 60, endOnFailure: true });
-  expect(String(errorInstance)).toContain('to deeply equal');
+  await expect(fc.assert(histories, { numRuns: 60, endOnFailure: true })).rejects.toMatchObject({
+    cause: { message: expect.stringContaining('to deeply equal') },
+  });
 });
 
 test('a new leader only sends the sections that differ, also to a node that has restarted', () => {

@@ -273,13 +273,13 @@ describe('the data comes first', () => {
     expect(shop.task('shop-migrate-1').status.state).toBe('running');
   });
 
-  test('whatever fails and whenever a release takes over, no older version starts on the volume', () => {
+  test('whatever fails and whenever a release takes over, no older version starts on the volume', async () => {
     const step = fc.record({
       failing: fc.constantFrom('none', 'web', 'worker', 'migrate', 'db'),
       behaviour: fc.constantFrom({ exits: 1 }, { rejects: true }),
       ticks: fc.integer({ min: 0, max: 40 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 3 }), (steps) => {
         const more = { db: { volumes: data } };
         const shop = new Shop(shopOf(1, more));

@@ -94,8 +94,8 @@ describe('for any policy and load', () => {
     }));
   const load = fc.nat(5000);
 
-  test('it stays in its range, grows at a bounded rate, and does not shrink soon after it grew', () => {
-    fc.assert(
+  test('it stays in its range, grows at a bounded rate, and does not shrink soon after it grew', async () => {
+    await fc.assert(
       fc.property(policies, fc.array(load, { maxLength: 60, size: 'max' }), (autoscale, loads) => {
         const counts = [autoscale.min, ...follow(autoscale, loads)];
         let grownAt = -Infinity;
@@ -116,8 +116,8 @@ describe('for any policy and load', () => {
     );
   });
 
-  test('a steady load is reached in one direction, and the number then stays and is enough', () => {
-    fc.assert(
+  test('a steady load is reached in one direction, and the number then stays and is enough', async () => {
+    await fc.assert(
       fc.property(policies, load, fc.nat(60), (autoscale, steady, extra) => {
         const first = Math.min(autoscale.max, autoscale.min + extra);
         const counts = [first, ...follow(autoscale, Array(40).fill(steady), first)];
@@ -133,9 +133,9 @@ describe('for any policy and load', () => {
     );
   });
 
-  test('noise of 4% around a load causes no flapping, even without a window', () => {
+  test('noise of 4% around a load causes no flapping, even without a window', async () => {
     const noise = fc.array(fc.integer({ min: -40, max: 40 }), { minLength: 40, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 50 }), noise, (count, values) => {
         const loads = values.map((one) => 50 * count * (1 + one / 1000));
         expect(new Set(follow(policy, loads, count))).toEqual(new Set([count]));
@@ -143,8 +143,8 @@ describe('for any policy and load', () => {
     );
   });
 
-  test('it never shrinks while a value is missing', () => {
-    fc.assert(
+  test('it never shrinks while a value is missing', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 50 }),
         fc.nat(50),

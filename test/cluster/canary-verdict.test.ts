@@ -32,11 +32,11 @@ test.for<[string, Observation, string | null, Partial<Canary>?]>([
   expect(judgeCanary({ ...usual, ...settings }, observation)?.state ?? null).toBe(state);
 });
 
-test('a version whose share of errors is not higher is never rejected', () => {
+test('a version whose share of errors is not higher is never rejected', async () => {
   const counts = fc
     .tuple(fc.nat(5000), fc.nat(5000))
     .map(([bad, good]): Counts => [bad, bad + good + 1]);
-  fc.assert(
+  await fc.assert(
     fc.property(counts, counts, fc.nat(120), (a, b, seconds) => {
       const [better, worse] = a[0] / a[1] <= b[0] / b[1] ? [a, b] : [b, a];
       const verdict = judgeCanary({ ...usual, tolerancePercent: 0 }, seen(seconds, better, worse));

@@ -20,8 +20,8 @@ import { fc } from '../property.ts';
 import { deployment, service } from './world.ts';
 import { all, deployed, Machine } from './tool-machine.ts';
 
-test('removed containers get no replacements, until `up` creates them and replaces no others', () => {
-  fc.assert(
+test('removed containers get no replacements, until `up` creates them and replaces no others', async () => {
+  await fc.assert(
     fc.property(fc.shuffledSubarray([1, 2, 3]), (slots) => {
       const { machine, shop } = deployed({ web: service({ scale: 3 }) });
       const ids = () => [1, 2, 3].map((slot) => machine.id(`shop-web-${slot}`));
@@ -65,8 +65,8 @@ describe("a tool's copy", () => {
     expect(storedRevision(machine.view, 'shop', null)?.imagesByName).toEqual({ busybox: id });
   });
 
-  test('is the container of its service, with the same addresses, routes and history', () => {
-    fc.assert(
+  test('is the container of its service, with the same addresses, routes and history', async () => {
+    await fc.assert(
       fc.property(orders, (hows) => {
         const { machine, shop } = deployed({ web, other: service() });
         machine.run((view) => decideRestart(view, { ...all, withDependents: true }));

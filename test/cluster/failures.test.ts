@@ -141,8 +141,8 @@ describe('a container that its node can not start', () => {
   });
 });
 
-test('all containers run as long as one node works, and the deciders always agree', () => {
-  fc.assert(
+test('all containers run as long as one node works, and the deciders always agree', async () => {
+  await fc.assert(
     fc.property(
       fc.subarray([0, 1, 2], { maxLength: 2 }),
       fc.integer({ min: 1, max: 4 }),

@@ -110,8 +110,8 @@ describe.for(modes)('a completed container of mode %s', (mode) => {
     expect(world.runs()).toEqual(once);
   });
 
-  test('does not run again whatever happens, and its dependents start', () => {
-    fc.assert(
+  test('does not run again whatever happens, and its dependents start', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...names), { maxLength: 6 }), (history) => {
         const world = new Cluster(mode);
         const events = eventsOf(world);

@@ -24,7 +24,7 @@ describe.for([{ network_mode: 'service:vpn' }, { pid: 'service:vpn' }, { volumes
     const services = (user: string) => ({ vpn: service({ user }), app: service(shared) });
     const goal = { projectName: 'shop', services: ['app'], goal: 'started' } as const;
 
-    test('outlives every command on the other container, and follows it at the next `up`', () => {
+    test('outlives every command on the other container, and follows it at the next `up`', async () => {
       const commands = fc.constantFrom(
         'remove',
         'rename',
@@ -33,7 +33,7 @@ describe.for([{ network_mode: 'service:vpn' }, { pid: 'service:vpn' }, { volumes
         'stop first',
         'start first',
       );
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(commands, { minLength: 1, maxLength: 4 }), (list) => {
           const { machine } = deployed(services('0'));
           let shop = deployment(services('0'));

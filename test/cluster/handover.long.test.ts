@@ -213,7 +213,7 @@ test.for([
   expect(isDataDir(databaseNamed(image), target)).toBe(isDatabase);
 });
 
-test('however data moves between services, it never has two of them, and every service starts', () => {
+test('however data moves between services, it never has two of them, and every service starts', async () => {
   const names = ['a', 'b', 'c', 'd'];
   const mounts = [volume('one', '/1'), volume('two', '/2'), path('/srv/db', '/3')];
   const layout = fc.record({
@@ -235,7 +235,7 @@ test('however data moves between services, it never has two of them, and every s
         }),
       ]),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(layout, layout, fc.nat(5), (first, second, stopTicks) => {
       const [before, after] = [servicesOf(first), servicesOf(second)];
       const world = worldWith(before);

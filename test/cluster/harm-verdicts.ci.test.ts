@@ -77,7 +77,7 @@ test("a database's other volumes are plain files", () => {
   ).toBe('1 warnings');
 });
 
-test('a kept mount outlasts any number of changes of settings, until code or settings name another volume', () => {
+test('a kept mount outlasts any number of changes of settings, until code or settings name another volume', async () => {
   const reader = (key) => service({ volumes: [mount(key, '/www', { read_only: true })] });
   const file = (V, key) => fileOf({ web: app(V, key), proxy: reader(key) });
   const kept = () =>
@@ -87,7 +87,7 @@ test('a kept mount outlasts any number of changes of settings, until code or set
       ...written({ a: 1, b: late }),
     });
   const world = kept();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), (number) => {
       world.up({ ...file(`v${number}`, 'a'), ...settings });
       world.settle();

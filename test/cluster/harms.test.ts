@@ -224,12 +224,12 @@ test('new code and a new volume raise no question for a node', () => {
   }
 });
 
-test('no series of pushes and rollbacks returns to a volume that was left', () => {
+test('no series of pushes and rollbacks returns to a volume that was left', async () => {
   const step = fc.record({
     key: fc.constantFrom('a', 'b', 'c'),
     way: fc.constantFrom(push, rollback, settings),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 5 }), (steps) => {
       const world = worldAfter(first);
       const seen = ['a'];

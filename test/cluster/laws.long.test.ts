@@ -202,8 +202,8 @@ function checkAlways(world: World): void {
 }
 
 describe('for any sequence of commands', () => {
-  test('decisions terminate, nothing is allocated twice, a second run changes nothing, and the node reaches its desired state', () => {
-    fc.assert(
+  test('decisions terminate, nothing is allocated twice, a second run changes nothing, and the node reaches its desired state', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), (steps) => {
         const world = new World();
         for (const name of names) world.behaviours[name] = { health: 'healthy' };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runAtOnce } from '../../src/base/pacer.ts';
 import { decideScale } from '../../src/cluster/decide/commands.ts';
@@ -316,7 +316,7 @@ describe('--forget-data', () => {
   });
 });
 
-test('whatever operators do short of giving data up, a slot only ever starts on one node', () => {
+test('whatever operators do short of giving data up, a slot only ever starts on one node', async () => {
   const nodeId = fc.constantFrom('node1', 'node2', 'node3');
   const step = fc.record({ kind: fc.nat(6), nodeId, count: fc.nat(3) });
   const property = fc.property(
@@ -348,5 +348,5 @@ test('whatever operators do short of giving data up, a slot only ever starts on 
       world.settle();
     },
   );
-  fc.assert(property, { seed: 19, numRuns: 200 });
+  await fc.assert(property, { seed: 19, numRuns: 200 });
 });

@@ -37,8 +37,8 @@ function play(world: Ring, one): void {
   else for (let count = 0; count < one.count; count += 1) world.tick();
 }
 
-test('whatever fails, no healthy member stops while another is out, and all are updated in the end', () => {
-  fc.assert(
+test('whatever fails, no healthy member stops while another is out, and all are updated in the end', async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const world = new Ring();
       watchMembers(world, 'db');
@@ -58,8 +58,8 @@ test('whatever fails, no healthy member stops while another is out, and all are 
   );
 }, 600_000);
 
-test('with any one node lost at any moment of a deployment, that deployment succeeds', () => {
-  fc.assert(
+test('with any one node lost at any moment of a deployment, that deployment succeeds', async () => {
+  await fc.assert(
     fc.property(version, nodeId, fc.nat(25), fc.boolean(), (db, lost, tickCount, isAlone) => {
       const webKeys = {
         deploy: { resources: {}, placement: { max_replicas_per_node: Number(isAlone) } },

@@ -112,9 +112,9 @@ test('a node in the same process is never checked', () => {
   expect(decideNodeHealth(new World().view, contacts({}))).toEqual({ changes: [], wakeAtMs: null });
 });
 
-test('checking at the returned times finds each node down exactly once, without delay', () => {
+test('checking at the returned times finds each node down exactly once, without delay', async () => {
   const heard = fc.integer({ min: 0, max: 20_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(heard, heard, heard, (a, b, c) => {
       const one = world();
       const heardMs = new Map([

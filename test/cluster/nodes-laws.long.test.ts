@@ -214,8 +214,8 @@ test.for([
 ] as const)(
   'whatever happens to nodes, data never moves, and in the end each container runs once, on %s',
   { timeout: 120_000 },
-  ([, isSpanning]) => {
-    fc.assert(
+  async ([, isSpanning]) => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), (steps) => {
         const world = new World();
         const sims: readonly SimNode[] = [world.sim, world.join('node2'), world.join('node3')];

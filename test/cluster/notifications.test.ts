@@ -136,8 +136,8 @@ test("a node's problems don't count as resolved because it is down", () => {
   expect(brief(sent(300, problemsAt))).toEqual(['30 problem disk', '95 problem down']);
 });
 
-test('problems and their ends alternate, and the last notice says what is true in the end', () => {
-  fc.assert(
+test('problems and their ends alternate, and the last notice says what is true in the end', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 60, size: 'max' }), (states) => {
       const isThere = (second: number) => states[Math.floor(second / 20)] ?? states.at(-1);
       const events = sent(3_200, (second) => (isThere(second) ? [problem()] : [])).map(

@@ -38,8 +38,8 @@ const step = fc.record({
   retryAfterMs: fc.integer({ min: 1, max: 7 * dayMs }),
 });
 
-test("whatever fails, and however often users ask, a host stays within Let's Encrypt's limits", () => {
-  fc.assert(
+test("whatever fails, and however often users ask, a host stays within Let's Encrypt's limits", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 80 }), (steps) => {
       let [host, nowMs, notBeforeMs] = [hostAt(undefined, letsEncrypt), startMs, 0];
       const [orders, certificates]: [number[], number[]] = [[], []];

@@ -5,9 +5,9 @@ import { fc } from '../property.ts';
 
 const applied = (revision: number): Outcome => ({ kind: 'applied', revision });
 
-test('each version contains what was added before it, whatever was added to it later', () => {
+test('each version contains what was added before it, whatever was added to it later', async () => {
   // Each step adds one record to a random earlier version.
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 60 }), (steps) => {
       const versions = [{ outcomes: Outcomes.from([]), model: new Map<string, Outcome>() }];
       steps.forEach((step, at) => {

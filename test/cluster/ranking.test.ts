@@ -51,7 +51,7 @@ function rankingOf(nodes: readonly UsedNode[], own: readonly TaskObject[]): Rank
   });
 }
 
-test('the shortlist gives the same node as all nodes do', () => {
+test('the shortlist gives the same node as all nodes do', async () => {
   const [slot, nodeId] = [fc.nat(5), fc.nat(5).map((number) => `n${number}`)];
   const node = fc.record({ tasks: fc.nat(3), cpuCount: fc.nat(6), zone: fc.constantFrom('a', 'b') });
   const given = fc.record({
@@ -64,7 +64,7 @@ test('the shortlist gives the same node as all nodes do', () => {
       replicasMaxPerNode: fc.nat(3),
     }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(given, ({ nodes, own, wanted, general }) => {
       const ranking = rankingOf(
         nodes.map((one, number) => usedNode(number, one)),

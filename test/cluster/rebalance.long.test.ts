@@ -62,8 +62,8 @@ function spread(one: World, name?: string): number[] {
     .map((node) => tasks.filter((task) => task.nodeId === node.id).length);
 }
 
-test('replicas spread over the nodes that have joined, with as few moves as possible, and then stay', () => {
-  fc.assert(
+test('replicas spread over the nodes that have joined, with as few moves as possible, and then stay', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 9 }), fc.integer({ min: 2, max: 4 }), (count, nodeCount) => {
       const one = grown({ web: replicas(count) }, nodeCount);
       expect(rebalance(one, 'web')).toEqual([count - Math.ceil(count / nodeCount), null]);
@@ -159,7 +159,7 @@ function setAvailability(one: World, nodeId: string, availability: 'active' | 'd
   one.settle(2000);
 }
 
-test('an update spreads its containers evenly from any placement, also if a node is lost, and then keeps them there', () => {
+test('an update spreads its containers evenly from any placement, also if a node is lost, and then keeps them there', async () => {
   const story = fc.record({
     count: fc.integer({ min: 2, max: 7 }),
     nodeCount: fc.integer({ min: 3, max: 4 }),
@@ -167,7 +167,7 @@ test('an update spreads its containers evenly from any placement, also if a node
     order: fc.constantFrom('start-first', 'stop-first'),
     lostAfterTicks: fc.option(fc.nat(12), { freq: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(story, ({ count, nodeCount, drained, order, lostAfterTicks }) => {
       const services = { web: replicas(count, { update_config: { order, monitor: '0s' } }), db: {} };
       const one = grown(services, nodeCount);

@@ -31,9 +31,9 @@ const scope = { projectName: 'shop', services: ['web'] };
 const tasks = (world: World) => allOf(world.view, 'task').toSorted((a, b) => a.slot - b.slot);
 const goals = { start: 'started', stop: 'stopped', restart: 'restarted' } as const;
 
-test('each command reaches its container and no other, and `compose restart` reaches all', () => {
+test('each command reaches its container and no other, and `compose restart` reaches all', async () => {
   const step = fc.tuple(fc.integer({ min: 1, max: 3 }), fc.constantFrom('start', 'stop', 'restart'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
       const world = up(new World(), { scale: 3 });
       const runs = [true, true, true];

@@ -73,7 +73,7 @@ const anyPast = slotsOf(
   60,
 );
 
-test('more than 5% of errors for 15 seconds are a failure, however much was served before', () => {
+test('more than 5% of errors for 15 seconds are a failure, however much was served before', async () => {
   const failing = fc
     .tuple(fc.integer({ min: 1, max: 5_000 }), fc.integer({ min: 6, max: 100 }))
     .map(([requests, percent]) => ({
@@ -81,23 +81,23 @@ test('more than 5% of errors for 15 seconds are a failure, however much was serv
       requests,
       errors: Math.ceil((requests * percent) / 100),
     }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(5_000), slotsOf(failing, 3, 60), (before, slots) => {
       expect(symptomOf(good(60, before), slots)).toBe('errors');
     }),
   );
 });
 
-test('any failure is over after 15 seconds of good requests', () => {
-  fc.assert(
+test('any failure is over after 15 seconds of good requests', async () => {
+  await fc.assert(
     fc.property(anyPast, (past) => {
       expect(symptomOf(past, good(3, 20))).toBeNull();
     }),
   );
 });
 
-test('requests that are all answered within a slot or two are no failure', () => {
-  fc.assert(
+test('requests that are all answered within a slot or two are no failure', async () => {
+  await fc.assert(
     fc.property(slotsOf(fc.nat(30), 1, 60), (waiting) => {
       const slots = [...waiting, 0].map((count, index) => {
         const grown = count - (waiting[index - 1] ?? 0);

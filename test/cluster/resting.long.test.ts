@@ -106,8 +106,8 @@ const step = fc.record({
   ticks: fc.constantFrom(1, 4, 30),
 });
 
-test('when services wait for each other, deciding about all of them finds nothing that was skipped', () => {
-  fc.assert(
+test('when services wait for each other, deciding about all of them finds nothing that was skipped', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 3, maxLength: 6 }), (steps) => {
       const world = new World();
       for (const id of ['node2', 'node3']) world.join(id);

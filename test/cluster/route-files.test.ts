@@ -44,9 +44,9 @@ test('a file without users, or in an unknown encoding, is refused', () => {
   expect(readLogins(data(Buffer.from(ada, 'utf16le'))).fault?.hint).toBe('save it as UTF-8');
 });
 
-test("no login has a character with a meaning in HAProxy's files", () => {
+test("no login has a character with a meaning in HAProxy's files", async () => {
   const place = fc.tuple(fc.constantFrom(...passwordLines), fc.nat(70), fc.nat(1));
-  fc.assert(
+  await fc.assert(
     fc.property(
       place,
       fc.constantFrom(...`\n\r\t #"'\\%;{}\u2028a`.split('')),

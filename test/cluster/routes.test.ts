@@ -156,13 +156,13 @@ test('a node of version 0.1 gets neither routes nor their containers', () => {
   expect(sent.map((one) => one.routed)).toEqual([undefined]);
 });
 
-test('the changes that a node is sent add up to all routes, and to the ways to their containers', () => {
+test('the changes that a node is sent add up to all routes, and to the ways to their containers', async () => {
   const version = fc.record({
     host: fc.constantFrom('a.test', 'b.test', null),
     image: fc.constantFrom('web:1', 'web:2'),
     scale: fc.nat(2),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(version, { minLength: 2, maxLength: 4 }), (versions) => {
       const world = new World({ daemonVersion: '0.2.0' });
       world.join('node2', { daemonVersion: '0.2.0' });

@@ -280,14 +280,14 @@ describe('a run never gets a second container', () => {
   });
 });
 
-test('whatever the clocks of the leaders say, no time runs twice', () => {
+test('whatever the clocks of the leaders say, no time runs twice', async () => {
   const schedules = fc.record({
     cron: fc.constantFrom('* * * * *', '*/3 * * * *'),
     concurrency: fc.constantFrom('forbid', 'queue'),
     missed_fires: fc.constantFrom('one', 'skip'),
   });
   const steps = fc.array(fc.tuple(fc.integer({ min: -120, max: 400 }), fc.boolean()), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(schedules, steps, (schedule, moves) => {
       let nowMs = 1e12;
       let timetable = { markMs: nowMs, runs: [] };

@@ -7,11 +7,11 @@ import { stopFailures } from '../../src/model/services/stop-failure.ts';
 import { fc } from '../property.ts';
 import { deployment, node, service, World } from './world.ts';
 
-test("the newest 100 failures are kept, and neither a repeated report nor another node's changes them", () => {
+test("the newest 100 failures are kept, and neither a repeated report nor another node's changes them", async () => {
   const world = new World();
   world.up(deployment({ web: service({ scale: 110 }) }));
   const all = allOf(world.view, 'task');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray([...all.keys()], { minLength: 95 }), fc.nat(110), (times, split) => {
       const tasks = times.map((timeMs, index) => ({
         taskId: all[index].id,

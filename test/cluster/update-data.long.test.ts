@@ -341,7 +341,7 @@ describe('without data, and with stop-first,', () => {
   });
 });
 
-test('for any updates that do not ask for a rollback, no container is started with an older version than one before', () => {
+test('for any updates that do not ask for a rollback, no container is started with an older version than one before', async () => {
   const config = fc.option(
     fc.record(
       {
@@ -367,7 +367,7 @@ test('for any updates that do not ask for a rollback, no container is started wi
     ticks: fc.integer({ min: 0, max: 15 }),
     isRepeated: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 3 }), fc.array(step, { maxLength: 4 }), (scale, steps) => {
       const shop = new Shop({ app: app(0, { scale }) });
       let version = 0;

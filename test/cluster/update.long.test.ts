@@ -280,8 +280,8 @@ describe('for any settings and failures', () => {
     return (config.parallelism ?? 1) + Math.floor((config.max_failure_ratio ?? 0) * scale);
   }
 
-  test('the number of healthy containers never drops below the configured minimum, and the update terminates', () => {
-    fc.assert(
+  test('the number of healthy containers never drops below the configured minimum, and the update terminates', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.array(fc.tuple(config, behaviour, fc.integer({ min: 0, max: 12 })), {

@@ -104,7 +104,7 @@ describe('the files of a client', () => {
 
   test('become an archive, however their packets are mixed', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.nat(3000), { maxLength: 12 }),
         fc.array(fc.nat(3), { minLength: 1 }),
         (sizes, turns) => {

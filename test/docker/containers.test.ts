@@ -136,7 +136,7 @@ test('a running container has an endpoint in the modes none and host', () => {
   expect([endpointOf(true).length, endpointOf(false)]).toEqual([64, '']);
 });
 
-test('any value in any setting is accepted or refused with a reason', () => {
+test('any value in any setting is accepted or refused with a reason', async () => {
   const keys = fc.constantFrom(
     ...'Cmd Entrypoint Env Labels Volumes ExposedPorts Healthcheck StopTimeout NetworkingConfig Binds Mounts Tmpfs'.split(
       ' ',
@@ -145,7 +145,7 @@ test('any value in any setting is accepted or refused with a reason', () => {
       ' ',
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(keys, fc.jsonValue({ maxDepth: 3 }), (key, value) => {
       try {
         return serviceOf({ [key]: value, HostConfig: { [key]: value } }).image === 'web';

@@ -133,9 +133,9 @@ test('a Swarm of several nodes only keeps its stacks', () => {
   expect(obstaclesOf({ ...shop, kind: 'stack' }, details)).toEqual(['its Swarm has several nodes']);
 });
 
-test('however containers share volumes, each is copied once, and stays at its mount point', () => {
+test('however containers share volumes, each is copied once, and stays at its mount point', async () => {
   const names = ['data', 'shop_data', 'proxy_data', 'a'.repeat(64), 'b'.repeat(64)];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.subarray(names), { minLength: 3, maxLength: 3 }), (used) => {
       const { request, shop } = read((answers) => {
         answers.volumes = names.map((Name) => ({ Name, Driver: 'local' }));

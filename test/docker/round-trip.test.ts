@@ -180,7 +180,7 @@ function effectOf({ spec, lowered }: Awaited<ReturnType<typeof create>>) {
 
 test('a container that is created from `inspect` is like the inspected one', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       config,
       hostConfig,
       endpoint,

@@ -131,9 +131,9 @@ function edited(spec: Service, edit: (shown: any) => void, hasDefaults = false) 
 }
 
 describe('a service that a client has created', () => {
-  test('is read back with any combination of settings, and sending it again changes nothing', () => {
+  test('is read back with any combination of settings, and sending it again changes nothing', async () => {
     const someOf = (all: object) => fc.subarray(Object.entries(all)).map(Object.fromEntries);
-    fc.assert(
+    await fc.assert(
       fc.property(someOf(container), someOf(template), someOf(outer), (inner, task, rest) => {
         const request = requestOf(inner, task, rest);
         const given = new Settings(request);

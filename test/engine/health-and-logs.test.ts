@@ -107,8 +107,8 @@ describe('log lines', () => {
       expect(parseRecord(torn), torn).toBeNull();
   });
 
-  test('are the same for any chunk size', () => {
-    fc.assert(
+  test('are the same for any chunk size', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll('\n', ' '))),
         fc.integer({ min: 1, max: 9 }),

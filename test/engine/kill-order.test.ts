@@ -58,8 +58,8 @@ test.for([
   expect(scoresOf(claims, usualScore)).toEqual(expected);
 });
 
-test('the kernel prefers any other process to one within its reservation', () => {
-  fc.assert(
+test('the kernel prefers any other process to one within its reservation', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(690), fc.nat(690))), (claims) => {
       const scores = scoresOf(claims);
       const isWithin = ([reserved, held]) => reserved > 0 && held <= reserved;

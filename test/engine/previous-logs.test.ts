@@ -75,9 +75,9 @@ test('the lines that version 0.3.0 has kept are read', async () => {
   expect(await node.read()).toEqual(['old', '9']);
 });
 
-test('logs give way to a filling disk, the oldest first, and a noisy service displaces only its own', () => {
+test('logs give way to a filling disk, the oldest first, and a noisy service displaces only its own', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 100e6 }), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 0, max: 10 }), (noisy, freeGb) => {
       const quiet = { ...web, serviceName: 'db', removedMs: 0, sizeBytes: 1e6 };
       const logs = noisy.map((sizeBytes, index) => ({ ...web, removedMs: index + 1, sizeBytes }));

@@ -96,8 +96,8 @@ describe('cycles', () => {
     expect(cyclesOf(read(text)).map((cycle) => cycle.join(' '))).toEqual(cycles);
   });
 
-  test('equal those found by brute force in small graphs', () => {
-    fc.assert(
+  test('equal those found by brute force in small graphs', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(5), fc.nat(5)), { maxLength: 14 }), (pairs) => {
         const names = ['a', 'b', 'c', 'd', 'e', 'f'];
         const text = names

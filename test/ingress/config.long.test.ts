@@ -27,9 +27,9 @@ const skeleton = (service: RoutedService): string =>
     .join('\0')
     .replace(/[\w.~@:+=/-]+/g, 'w');
 
-test('no text of a route changes the structure of the files', () => {
+test('no text of a route changes the structure of the files', async () => {
   const counts = { valid: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(oddRoute, (odd) => {
       const service = withFiles(routed('web', [odd], [server('a', 80)]));
       counts[service.routes.length === 0 ? 'refused' : 'valid'] += 1;

@@ -84,12 +84,12 @@ test('the loss of the quorum takes no node out', () => {
   expect(failing([site, site, shop], [[3]])).toEqual([]);
 });
 
-test('however the nodes are divided, one stays if any route can still be served by one node', () => {
+test('however the nodes are divided, one stays if any route can still be served by one node', async () => {
   const nodes = [1, 2, 3, 4, 5];
   const some = fc.subarray(nodes, { minLength: 1 });
   const apps = fc.array(fc.record({ web: some, db: some }), { minLength: 1, maxLength: 4 });
   const sides = fc.array(fc.nat(4), { minLength: 5, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(apps, sides, fc.subarray(nodes), (given, sideOf, leaderAt) => {
       fc.pre(given.some(({ web, db }) => web.some((one) => db.includes(one))));
       const groups = [...Map.groupBy(nodes, (one) => sideOf[one - 1]).values()];

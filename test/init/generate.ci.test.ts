@@ -212,7 +212,7 @@ test.for([
   expect(compose.includes('web-data')).toBe(hasVolume);
 });
 
-test('any script gives a valid Dockerfile and compose file, or a refusal', () => {
+test('any script gives a valid Dockerfile and compose file, or a refusal', async () => {
   const words = [
     'node',
     'a.js',
@@ -230,7 +230,7 @@ test('any script gives a valid Dockerfile and compose file, or a refusal', () =>
     '-p 0',
   ];
   const script = fc.array(fc.constantFrom(...words), { maxLength: 6 }).map((all) => all.join(' '));
-  fc.assert(
+  await fc.assert(
     fc.property(script, fc.string(), (start, range) => {
       try {
         const files = node({ scripts: { start }, engines: { node: range } });

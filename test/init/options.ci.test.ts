@@ -160,8 +160,8 @@ test.for([[true], [[]]])(
   },
 );
 
-test('any value reaches a generated build unchanged', () => {
-  fc.assert(
+test('any value reaches a generated build unchanged', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'a \'"$`\\\n#~;'.split('')) }), (value) => {
       const { secrets } = buildVariablesOf({
         build: { 'x-variables': true },
@@ -175,7 +175,7 @@ test('any value reaches a generated build unchanged', () => {
   );
 });
 
-test('a change of options can be repeated, and keeps what it does not name', () => {
+test('a change of options can be repeated, and keeps what it does not name', async () => {
   const change = fc.record(
     {
       dir: fc.constantFrom('', '.', './a/'),
@@ -184,7 +184,7 @@ test('a change of options can be repeated, and keeps what it does not name', () 
     },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(change, change, (first, second) => {
       const once = mergedAppOptions(mergedAppOptions({ port: 1 }, first), second);
       expect([mergedAppOptions(once, second), once.port, appOptionsProblem(once)]).toEqual([

@@ -49,13 +49,13 @@ test.for([
   expect(times('*/30 * * * *', 'Europe/Paris', from, 5)).toEqual(expected);
 });
 
-test('the next time is in the future, also around a change of the clocks', () => {
+test('the next time is in the future, also around a change of the clocks', async () => {
   const zones = fc.constantFrom(
     ['Europe/Paris', '2027-10-31T01:00Z'],
     ['America/New_York', '2027-03-14T07:00Z'],
     ['Australia/Lord_Howe', '2027-04-03T15:00Z'],
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       zones,
       fc.constantFrom('* * * * *', '30 2 * * *', '45 1 * * *'),
@@ -68,7 +68,7 @@ test('the next time is in the future, also around a change of the clocks', () =>
   );
 });
 
-test('every expression that passes the check has a next time', () => {
+test('every expression that passes the check has a next time', async () => {
   const field = (max: number) => {
     const value = fc.oneof(fc.nat(max + 1), fc.constant(max));
     const part = fc.oneof(
@@ -81,7 +81,7 @@ test('every expression that passes the check has a next time', () => {
     );
     return fc.array(part, { minLength: 1, maxLength: 2 }).map((parts) => parts.join(','));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(...[59, 23, 31, 12, 7].map(field)), (fields) => {
       const cron = fields.join(' ');
       fc.pre(scheduleProblem({ cron }) === null);

@@ -177,7 +177,7 @@ test('no node keeps a withdrawn container, confirmations are true and prompt, an
     fc.constantFrom('rename', 'unhealthy', 'healthy', 'connect', 'ask', 'wait'),
     fc.constantFrom('node2', 'node3', 'node10'),
   );
-  const law = fc.asyncProperty(fc.array(step, { minLength: 25, maxLength: 25 }), async (steps) => {
+  const law = fc.property(fc.array(step, { minLength: 25, maxLength: 25 }), async (steps) => {
     const leader = await pausing();
     const { store, agents } = leader;
     for (const [kind, id] of steps) {

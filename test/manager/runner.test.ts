@@ -136,10 +136,10 @@ test('a failure stays temporary on its way to another node', () => {
   expect(received.map(isFinal)).toEqual([true, false, false]);
 });
 
-test('Retry-After has seconds or a date, and no text makes the pause negative or endless', () => {
+test('Retry-After has seconds or a date, and no text makes the pause negative or endless', async () => {
   const headers = ['120', 'Thu, 01 Jan 1970 00:01:00 GMT', 'soon', '-1', null];
   expect(headers.map((one) => retryAfterMs(one, 0))).toEqual([120_000, 60_000, 0, 0, 0]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (one) => retryAfterMs(one, 0) >= 0 && retryAfterMs(one, 0) < Infinity),
   );
 });

@@ -246,7 +246,7 @@ describe('the last good copy', () => {
       { bytes: 0, createdMs: 2 },
     );
     const lists = fc.array(fc.constantFrom(...Object.keys(commands)), { minLength: 1, maxLength: 5 });
-    const property = fc.asyncProperty(faults, lists, async (fault, names) => {
+    const property = fc.property(faults, lists, async (fault, names) => {
       const own = await setUp(every);
       Object.assign(own.nodes, fault);
       for (const name of names) {

@@ -54,8 +54,8 @@ const copyOf = (service: object) =>
     'copy',
   ).backup;
 
-test('a copy needs nothing that is not its own, whatever the original uses', () => {
-  fc.assert(
+test('a copy needs nothing that is not its own, whatever the original uses', async () => {
+  await fc.assert(
     fc.property(fc.subarray(Object.entries(reaching)), (keys) => {
       const { project } = copyOf(Object.fromEntries(keys)).deployment;
       expect(

@@ -195,7 +195,7 @@ test('a wrong permit is answered with its form', () => {
   expect(() => permit('privileged=false')).toThrow('takes no value');
 });
 
-test('a permit is stored in a form that means the same, and covers itself', () => {
+test('a permit is stored in a form that means the same, and covers itself', async () => {
   const kinds = fc.constantFrom(
     'path',
     'capability',
@@ -207,7 +207,7 @@ test('a permit is stored in a form that means the same, and covers itself', () =
     'volume',
   );
   const parts = fc.constantFrom('/', '..', '.', 'a', 'CAP_', '*', '-', '80', '(', '10.0.0.0/8');
-  fc.assert(
+  await fc.assert(
     fc.property(kinds, fc.array(parts, { maxLength: 4 }), (kind, value) => {
       const parsed = parsePermit(`${kind}=${value.join('')}`);
       if (parsed.ok) expect(isPermitted([permit(permitText(parsed.value))], parsed.value)).toBe(true);

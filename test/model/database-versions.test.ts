@@ -21,9 +21,9 @@ test.for([
   expect(upgradeWayOf(kind, image(from), image(to))).toBe(way);
 });
 
-test('PostgreSQL never opens the files of another major version', () => {
+test('PostgreSQL never opens the files of another major version', async () => {
   const version = fc.tuple(fc.integer({ min: 10, max: 19 }), fc.nat(30));
-  fc.assert(
+  await fc.assert(
     fc.property(version, version, (from, to) => {
       fc.pre(from[0] !== to[0]);
       const way = upgradeWayOf('postgres', image(from.join('.')), image(to.join('.')));

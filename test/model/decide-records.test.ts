@@ -28,7 +28,7 @@ describe('the records of a name', () => {
     expect(decideRecords(listed, health)).toEqual({ added, removed });
   });
 
-  test('only lose failing addresses of nodes, and then keep one that serves', () => {
+  test('only lose failing addresses of nodes, and then keep one that serves', async () => {
     const health = (ip) =>
       fc.record({
         ip: fc.constant(ip),
@@ -37,7 +37,7 @@ describe('the records of a name', () => {
         addedAgoMs: fc.nat(900_000),
       });
     const all = fc.subarray([a, b, c, v6]).chain((ips) => fc.tuple(...ips.map(health)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.subarray([a, b, c, v6, other]), all, (listed, healths) => {
         const { added, removed } = decideRecords(listed, healths);
         const serves = (ip) => healths.find((one) => one.ip === ip)?.isServing;

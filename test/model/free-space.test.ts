@@ -11,8 +11,8 @@ const disks = fc
     freeInodes: size * freeInodes,
   }));
 
-test('the cache gives way before any alarm, and the alarm is critical before a build stops', () => {
-  fc.assert(
+test('the cache gives way before any alarm, and the alarm is critical before a build stops', async () => {
+  await fc.assert(
     fc.property(disks, (disk) => {
       const reached = ['low', 'warning', 'critical', 'reserve'].map((level) => isBelow(level, disk));
       expect(reached).toEqual(reached.toSorted((a, b) => Number(b) - Number(a)));
@@ -20,8 +20,8 @@ test('the cache gives way before any alarm, and the alarm is critical before a b
   );
 });
 
-test('a build can always begin, and never takes all that is free', () => {
-  fc.assert(
+test('a build can always begin, and never takes all that is free', async () => {
+  await fc.assert(
     fc.property(disks, (disk) => {
       const left = spaceLeftByBuild(disk);
       expect(lackOf(disk, left)).toBeNull();

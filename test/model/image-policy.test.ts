@@ -55,9 +55,9 @@ test.for([
   },
 );
 
-test('a stored pattern can be given again, and matches the names that start as it does', () => {
+test('a stored pattern can be given again, and matches the names that start as it does', async () => {
   const name = fc.stringMatching(/^(docker\.io\/|r\.test:5000\/)?([a-z]{1,3}\/){0,2}[a-z]{1,3}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(name, fc.boolean(), (start, isWide) => {
       const pattern = parsePattern(isWide ? `${start}*` : start);
       expect(pattern.ok && parsePattern(pattern.value)).toEqual(pattern);

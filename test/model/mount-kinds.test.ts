@@ -82,7 +82,7 @@ test("Docker's socket is told apart from other uses of the host", () => {
   ]);
 });
 
-test('a path is data exactly if a writable one overlaps with it, in any order and spelling', () => {
+test('a path is data exactly if a writable one overlaps with it, in any order and spelling', async () => {
   const path = fc
     .array(fc.constantFrom('shop', 'shops', 'a', 'b'), { minLength: 1, maxLength: 3 })
     .map((parts) => `/srv/${parts.join('/')}`);
@@ -90,7 +90,7 @@ test('a path is data exactly if a writable one overlaps with it, in any order an
     fc.record({ path, isWritable: fc.boolean(), end: fc.constantFrom('', '/', '/x/..') }),
     { maxLength: 6 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(mounts, (all) => {
       const given = all.map((one) => bind(`${one.path}${one.end}${one.isWritable ? '' : ':ro'}`));
       const expected = all.map((one) => {

@@ -33,9 +33,9 @@ test('this version has every feature', () => {
   expect(names.filter((one) => !supports({ daemonVersion: programVersion }, one))).toEqual([]);
 });
 
-test('an upgrade never takes a feature away', () => {
+test('an upgrade never takes a feature away', async () => {
   const small = fc.nat(12);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...names), small, small, small, (feature, major, minor, step) => {
       const has = (...numbers) => supports({ daemonVersion: `${numbers.join('.')}.0` }, feature);
       if (has(major, minor)) expect(has(major, minor + step) && has(major + 1, 0)).toBe(true);

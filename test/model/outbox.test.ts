@@ -22,13 +22,13 @@ function answered(outbox, delivery, answers) {
   );
 }
 
-test('an address that works gets each message once, and those of one problem in order, whatever others answer', () => {
+test('an address that works gets each message once, and those of one problem in order, whatever others answer', async () => {
   const answer = fc.constantFrom('accepts', 'rejects', 'defers');
   const attempts = fc.array(fc.record({ pick: fc.nat(), b: answer, c: answer }), {
     minLength: 8,
     maxLength: 40,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom('x', 'y', 'z'), { maxLength: 8 }),
       attempts,

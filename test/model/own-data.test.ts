@@ -52,12 +52,12 @@ test.for([
   ).toBe(expected);
 });
 
-test('each database and each file of a named path is in a place', () => {
+test('each database and each file of a named path is in a place', async () => {
   const dir = fc.array(fc.constantFrom('/app', '/public', '/uploads', '/data', '/x'), { maxLength: 3 });
   const file = fc
     .tuple(dir, fc.constantFrom('/rows', '/a.db', '/a.js', '/a.png', '/a.log'))
     .map((one) => one.flat().join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(file), (files) => {
       const places = placesOf(files, ['/x']);
       const isSaved = (one: string) =>

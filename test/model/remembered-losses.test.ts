@@ -21,7 +21,7 @@ function schedule(keeping) {
   return { state, run, open: () => rememberedLosses(state.record).map((one) => one.backup) };
 }
 
-test('each loss and its last backup stay, however the data grows, until it is accepted or restored', () => {
+test('each loss and its last backup stay, however the data grows, until it is accepted or restored', async () => {
   const keeping = fc.record({
     keep: fc.constantFrom(1, 2, 7, keepAll),
     isFrequent: fc.boolean(),
@@ -29,7 +29,7 @@ test('each loss and its last backup stay, however the data grows, until it is ac
   });
   const lossesAt = fc.uniqueArray(fc.constantFrom(5, 12, 30, 45), { minLength: 1 });
   const stepMs = fc.constantFrom(hourMs / 12, hourMs, dayMs, 9 * dayMs);
-  fc.assert(
+  await fc.assert(
     fc.property(keeping, lossesAt, stepMs, fc.boolean(), (keeping, lossesAt, stepMs, isRestored) => {
       const { state, run, open } = schedule(keeping);
       const lasts = [];

@@ -42,12 +42,12 @@ test('the backup just made stays although others have later dates, and without i
   expect(decideRetention(all, { keep: 1, newestId: 'd' }).expired).toEqual([]);
 });
 
-test('in any history, the last backup with the data of an empty volume stays, and is reported at once', () => {
+test('in any history, the last backup with the data of an empty volume stays, and is reported at once', async () => {
   const size = fc.constantFrom(0, 0, 1, 900e3, 3e6, 5e6, 1e10);
   const parts = fc
     .tuple(size, fc.constantFrom('1', '1', '2'), size)
     .map(([a, origin, b]) => [db(a, origin), files(1, b)]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(parts, { maxLength: 20 }), fc.integer({ min: 1, max: 5 }), (history, keep) => {
       const made: SizedBackup[] = [];
       let stored: SizedBackup[] = [];

@@ -18,8 +18,8 @@ const routed = fc.record({
   }),
 });
 
-test('a node that applies the change has the service as the leader has it', () => {
-  fc.assert(
+test('a node that applies the change has the service as the leader has it', async () => {
+  await fc.assert(
     fc.property(routed, routed, (before, now) => {
       expect(withRoutedChange(before, routedChangeOf(before, now))).toEqual(now);
     }),

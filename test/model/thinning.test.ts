@@ -41,9 +41,9 @@ test('a time has a backup from just before it, and the gaps grow with its age', 
   expect(runs.length).toBeLessThan(18 + 48 + 7 + 4);
 });
 
-test('the last backup from before each restore stays, and the others are thinned out as usual', () => {
+test('the last backup from before each restore stays, and the others are thinned out as usual', async () => {
   const usual = play(120).runs;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(359), { maxLength: 4 }), (lasts) => {
       const { runs } = play(120, (run) => ({ origin: String(lasts.filter((one) => one < run).length) }));
       expect(new Set(runs)).toEqual(new Set([...usual, ...lasts]));

@@ -257,8 +257,8 @@ describe('forwarded queries', () => {
 });
 
 describe('invalid messages', () => {
-  test('random bytes result in a response, a forwarded query or silence, and never in more than 512 bytes', () => {
-    fc.assert(
+  test('random bytes result in a response, a forwarded query or silence, and never in more than 512 bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
         const reaction = react('10.1.1.2', Buffer.from(bytes));
         if (reaction.kind === 'answer') expect(reaction.bytes.length).toBeLessThanOrEqual(512);
@@ -267,14 +267,14 @@ describe('invalid messages', () => {
     );
   });
 
-  test('valid queries with modified, missing or additional bytes do no harm', () => {
+  test('valid queries with modified, missing or additional bytes do no harm', async () => {
     const good = query('web-1.front', 'A', {
       additionals: [
         { type: 'OPT', name: '.', udpPayloadSize: 1232, ednsVersion: 0, flags: 0, options: [] },
       ],
     });
     const edits = fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(edits, fc.nat(good.length), fc.uint8Array({ maxLength: 40 }), (changes, cut, tail) => {
         const bytes = Buffer.from(good);
         for (const [at, value] of changes) bytes[at] = value;
@@ -309,13 +309,13 @@ describe('invalid messages', () => {
     expect(reaction.kind === 'answer' ? decode(reaction.bytes).rcode : null).toBe(rcode);
   });
 
-  test('names encoded by the other implementation are decoded correctly', () => {
+  test('names encoded by the other implementation are decoded correctly', async () => {
     const label = fc.string({
       unit: fc.constantFrom('a', 'B', '0', '-', '_'),
       minLength: 1,
       maxLength: 63,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(label, { minLength: 1, maxLength: 3 }), fc.nat(65535), (labels, id) => {
         const name = labels.join('.');
         expect(decodeQuery(query(name, 'A', { id }))).toMatchObject({ id, name, type: 1, class: 1 });

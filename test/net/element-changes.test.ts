@@ -41,9 +41,9 @@ function transactions(former: readonly ElementGroup[], next: readonly ElementGro
   return sizes;
 }
 
-test('a small change is one transaction, after which the kernel has the desired elements', () => {
+test('a small change is one transaction, after which the kernel has the desired elements', async () => {
   const ports = fc.array(fc.array(fc.nat(3), { maxLength: 4 }), { maxLength: 6 }).map(groupsOf);
-  fc.assert(fc.property(ports, ports, (former, next) => transactions(former, next).length <= 1));
+  await fc.assert(fc.property(ports, ports, (former, next) => transactions(former, next).length <= 1));
 });
 
 test('thousands of ports change in several transactions, none of which divides a port', () => {

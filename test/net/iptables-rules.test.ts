@@ -62,7 +62,7 @@ test.for([
   expect(buildChains(parseFilterTable(text), names, null).get(own('PORTS'))).toEqual(rules);
 });
 
-test("wherever our jumps were, one is left, after the administrator's rules and before ufw's last ones", () => {
+test("wherever our jumps were, one is left, after the administrator's rules and before ufw's last ones", async () => {
   const jump = `-j ${own('FORWARD')}`;
   const rule = fc.constantFrom(
     jump,
@@ -78,7 +78,7 @@ test("wherever our jumps were, one is left, after the administrator's rules and 
         ...rules.map((one) => `-A FORWARD ${one}`),
       ].join('\n'),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rule), (before) => {
       const rules: string[] = [...before];
       const script = restoreScript(tableOf(before), names, buildChains(tableOf(before), names, null));

@@ -111,7 +111,7 @@ test('a path that loses every second packet stays as it is', async () => {
 
 test('within 15 seconds, packets fit any limit, and they grow again when the limit is gone', () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.integer({ min: 640, max: 1439 }), { maxLength: 3 }),
       fc.nat(12),
       async (limits, rounds) => {

@@ -16,8 +16,8 @@ import { fc } from '../property.ts';
 
 const bytes = fc.uint8Array({ maxLength: 40 }).map((one) => Buffer.from(one));
 
-test('attributes are decoded as they were encoded, whatever their length', () => {
-  fc.assert(
+test('attributes are decoded as they were encoded, whatever their length', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 1, max: 0x3fff }), bytes), { maxLength: 8 }),
       (list) => {
@@ -36,8 +36,8 @@ test('attributes are decoded as they were encoded, whatever their length', () =>
   );
 });
 
-test('the messages of a datagram are decoded in order, and a truncated one is ignored', () => {
-  fc.assert(
+test('the messages of a datagram are decoded in order, and a truncated one is ignored', async () => {
+  await fc.assert(
     fc.property(fc.array(bytes, { minLength: 1, maxLength: 6 }), fc.nat(15), (payloads, cut) => {
       const datagram = Buffer.concat(
         payloads.map((payload, i) =>
@@ -55,8 +55,8 @@ test('the messages of a datagram are decoded in order, and a truncated one is ig
   );
 });
 
-test('random bytes do no harm', () => {
-  fc.assert(
+test('random bytes do no harm', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (raw) => {
       for (const one of decodeMessages(Buffer.from(raw))) decodeAttributes(one.payload);
       decodeAttributeList(Buffer.from(raw));

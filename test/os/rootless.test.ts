@@ -75,8 +75,8 @@ test("a path stays text in the user's unit", () => {
   expect(unitText('A="@DIR@"', { DIR: '/50% "of"\\\n$&' })).toBe('A="/50%% \\"of\\"\\\\\\n$&"');
 });
 
-test('RootlessKit only connects to loopback addresses, and never to the one that leads back to the host', () => {
-  fc.assert(
+test('RootlessKit only connects to loopback addresses, and never to the one that leads back to the host', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6(), fc.constantFrom('127.0.0.1', '0.0.0.0', '::')), (ip) => {
       expect(targetOf(ip)).toMatch(/^127\.|^::1$/);
       expect(targetOf(ip)).not.toBe('127.0.0.1');

@@ -25,8 +25,8 @@ const ids: readonly MemberId[] = ['a', 'b', 'c', 'd', 'e'];
 const someIds = fc.uniqueArray(fc.constantFrom(...ids), { maxLength: 5 });
 
 describe('the quorum', () => {
-  test('commits what a majority has, and not one entry more', () => {
-    fc.assert(
+  test('commits what a majority has, and not one entry more', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 7 }), (matches) => {
         const index = majorityIndex([...matches]);
         const holding = (at: number): number => matches.filter((match) => match >= at).length;
@@ -36,8 +36,8 @@ describe('the quorum', () => {
     );
   });
 
-  test('needs both halves of a joint configuration, and an empty half does not block the other', () => {
-    fc.assert(
+  test('needs both halves of a joint configuration, and an empty half does not block the other', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(20), { maxLength: 5 }),
         fc.array(fc.nat(20), { maxLength: 5 }),
@@ -51,8 +51,8 @@ describe('the quorum', () => {
     );
   });
 
-  test('never counts the same votes as won and lost, and more votes never turn won into lost', () => {
-    fc.assert(
+  test('never counts the same votes as won and lost, and more votes never turn won into lost', async () => {
+    await fc.assert(
       fc.property(
         someIds,
         someIds,
@@ -94,8 +94,8 @@ describe('the configuration', () => {
       expect([conf.learnersNext, conf.autoLeave]).toEqual([[], false]);
   }
 
-  test('stays valid for any sequence of changes, and simple steps change at most one voter', () => {
-    fc.assert(
+  test('stays valid for any sequence of changes, and simple steps change at most one voter', async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 12 }), (changes) => {
         let conf: ConfState = { ...emptyConf, voters: ['a'] };
         for (const one of changes) {
@@ -146,8 +146,8 @@ describe('the configuration', () => {
     });
   });
 
-  test('survives encoding, with the configuration that it is based on', () => {
-    fc.assert(
+  test('survives encoding, with the configuration that it is based on', async () => {
+    await fc.assert(
       fc.property(change, fc.option(fc.string(), { nil: undefined }), (one, context) => {
         const full = context === undefined ? one : { ...one, context };
         expect(decodeConfChange(encodeConfChange(full))).toEqual(full);
@@ -171,8 +171,8 @@ describe('the configuration', () => {
 });
 
 describe('the window of appends in progress', () => {
-  test('counts like a plain list', () => {
-    fc.assert(
+  test('counts like a plain list', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(fc.record({ add: fc.nat(50) }), fc.record({ free: fc.nat(400) })), {
           maxLength: 60,
@@ -253,8 +253,8 @@ describe('the progress of a member', () => {
 });
 
 describe('the log', () => {
-  test('returns the same entries wherever they are: in storage, in progress or new', () => {
-    fc.assert(
+  test('returns the same entries wherever they are: in storage, in progress or new', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.record({ back: fc.nat(3), count: fc.integer({ min: 1, max: 4 }), isWritten: fc.boolean() }),

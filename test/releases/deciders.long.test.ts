@@ -151,8 +151,8 @@ const unlessRefused = (make) => {
 test.for(['0.5.0', '0.6.0', '0.6.0 after 0.5.0', '0.7.0'])(
   'what %s has generated stays through two pushes',
   { timeout: 300_000 },
-  (version) => {
-    fc.assert(
+  async (version) => {
+    await fc.assert(
       fc.property(project, (files) => {
         const before = unlessRefused(() => released[version].generate(folderOf(files)));
         fc.pre(before !== null);
@@ -187,8 +187,8 @@ describe.for(['0.5.0', '0.6.0'])('the tag that %s has chosen', (version) => {
     return followTags(followedTagOfRun(pattern, new Map(tags.map((one) => [one, one])), run), tags);
   };
 
-  test('stays at each poll', () => {
-    fc.assert(
+  test('stays at each poll', async () => {
+    await fc.assert(
       fc.property(repository, ([pattern, tags]) => {
         const chosen = released[version].tagOf(pattern, tags);
         fc.pre(chosen !== undefined);
@@ -199,8 +199,8 @@ describe.for(['0.5.0', '0.6.0'])('the tag that %s has chosen', (version) => {
     );
   });
 
-  test('yields to a tag that all versions prefer, also if that is pushed before the first poll', () => {
-    fc.assert(
+  test('yields to a tag that all versions prefer, also if that is pushed before the first poll', async () => {
+    await fc.assert(
       fc.property(repository, ([pattern, tags]) => {
         const [pushed, ...before] = tags;
         const chosen = released[version].tagOf(pattern, before);

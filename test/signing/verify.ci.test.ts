@@ -107,7 +107,7 @@ test('an attestation by the right key is no signature', () => {
   expect(() => verifyImage(image, [attestation], [signerOf(ours.publicKey)])).toThrow('attestation');
 });
 
-test('whatever a registry returns as a signature is refused with the same code', () => {
+test('whatever a registry returns as a signature is refused with the same code', async () => {
   const signatures: fc.Arbitrary<Signature> = fc.oneof(
     fc.record({ format: fc.constant('bundle' as const), bundle: fc.oneof(fc.json(), fc.string()) }),
     fc.record({
@@ -116,7 +116,7 @@ test('whatever a registry returns as a signature is refused with the same code',
       annotations: fc.dictionary(fc.string(), fc.string()),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(signatures, { maxLength: 3 }), (some) => {
       expect(() => verifyImage(image, some, [signerOf(ours.publicKey)])).toThrow(
         expect.objectContaining({ code: 'SIGNING_NOT_VERIFIED' }),

@@ -68,7 +68,7 @@ describe('env files', () => {
     ]);
   });
 
-  test('any text results in values, or in an error with its line', () => {
+  test('any text results in values, or in an error with its line', async () => {
     const parts = fc.constantFrom(
       'A',
       'B',
@@ -87,7 +87,7 @@ describe('env files', () => {
       '\t',
       '\r',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(parts, { maxLength: 40 }), (pieces) => {
         const text = pieces.join('');
         const result = parseDotenv(text, { lookup });

@@ -13,8 +13,8 @@ const files = fc.constantFrom(
   'services: {report: {environment: {DATABASE_URL: "postgresql://me@elsewhere:5432"}, depends_on: [web]}}',
 );
 
-test('removing a database leaves the file as it was before the database was added', () => {
-  fc.assert(
+test('removing a database leaves the file as it was before the database was added', async () => {
+  await fc.assert(
     fc.property(
       files,
       fc.constantFrom(...databaseKinds),

@@ -38,12 +38,12 @@ test('a route that is added again only changes its port', () => {
   expect(withRoute(`${text}      - {host: a.test, path: /api, port: 2}\n`, route)).toBeNull();
 });
 
-test('each host has one route, and nothing is left without hosts', () => {
+test('each host has one route, and nothing is left without hosts', async () => {
   const service = fc.constantFrom('web', 'a.b', '123', 'true');
   const routes = fc.array(
     fc.record({ service, host: fc.constantFrom('a.test', '*.b.test', '10.0.0.1'), port: fc.nat(99) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(routes, (all) => {
       const text = all.reduce((before, one) => withRoute(before, one) ?? before, '');
       const found = Object.entries(parse(text)?.services ?? {}).flatMap(([name, one]) =>

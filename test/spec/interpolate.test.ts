@@ -44,9 +44,9 @@ describe('interpolate', () => {
     expect(run(template)).toBe(want);
   });
 
-  test('values are not interpolated again', () => {
+  test('values are not interpolated again', async () => {
     expect(run('${DOLLAR} ${UNSET:-$DOLLAR}')).toBe('$A ${A} $$ $A ${A} $$');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.string(),
         fc.constantFrom('$V', '${V}', '${V:-x}', '${U:-$V}', '${V:?e}'),
@@ -58,13 +58,13 @@ describe('interpolate', () => {
     );
   });
 
-  test('doubling dollar signs escapes any text', () => {
-    fc.assert(fc.property(fc.string(), (text) => run(text.replaceAll('$', '$$$$')) === text));
+  test('doubling dollar signs escapes any text', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => run(text.replaceAll('$', '$$$$')) === text));
   });
 
-  test('any text results in a value or an error with its position', () => {
+  test('any text results in a value or an error with its position', async () => {
     const parts = fc.constantFrom('$', '${', '}', 'A', 'UNSET', ':-', '?', '+', '\n', '$$', ' ');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(parts, { maxLength: 30 }), (pieces) => {
         const template = pieces.join('');
         const out = interpolate(template, lookup);

@@ -35,8 +35,8 @@ const outcome = (run: () => Loaded): string => {
 };
 
 describe('invariants of the loader', () => {
-  test('the canonical form is unchanged by loading it again, as YAML', () => {
-    fc.assert(
+  test('the canonical form is unchanged by loading it again, as YAML', async () => {
+    await fc.assert(
       fc.property(anyApplication, (text) => {
         const once = yamlOf(loaded({ 'compose.yaml': text }));
         expect(yamlOf(loaded({ 'compose.yaml': once }))).toBe(once);
@@ -45,9 +45,9 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('and as JSON, except for extensions', () => {
+  test('and as JSON, except for extensions', async () => {
     // NOTE: the reference prints a limit of 0 as {} in JSON, which no loader accepts; its YAML is correct.
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyApplication.map((text) => text.replaceAll('core: 0', 'core: 1')),
         (text) => {
@@ -66,8 +66,8 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('empty files and services change nothing, in any position', () => {
-    fc.assert(
+  test('empty files and services change nothing, in any position', async () => {
+    await fc.assert(
       fc.property(anyApplication, (text) => {
         const alone = yamlOf(loaded({ 'compose.yaml': text }));
         expect(yamlOf(loaded({ 'compose.yaml': text, 'b.yaml': 'services: {}\n' }))).toBe(alone);
@@ -78,8 +78,8 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('files with different services can be in any order', () => {
-    fc.assert(
+  test('files with different services can be in any order', async () => {
+    await fc.assert(
       fc.property(anyApplication, (text) => {
         const other = 'services:\n  c: {image: other, labels: [z=1]}\n';
         expect(yamlOf(loaded({ 'compose.yaml': text, 'b.yaml': other }))).toBe(
@@ -90,8 +90,8 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('an override file equals the same override as a second document', () => {
-    fc.assert(
+  test('an override file equals the same override as a second document', async () => {
+    await fc.assert(
       fc.property(anyApplication, anyOverride, (text, over) => {
         expect(outcome(() => loaded({ 'compose.yaml': `${text}---\n${over}` }))).toBe(
           outcome(() => loaded({ 'compose.yaml': text, 'b.yaml': over })),
@@ -101,8 +101,8 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('the value of a variable is never interpreted as a variable or as YAML', () => {
-    fc.assert(
+  test('the value of a variable is never interpreted as a variable or as YAML', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 40 }), (value) => {
         const { project } = loaded(
           {
@@ -120,8 +120,8 @@ describe('invariants of the loader', () => {
     );
   });
 
-  test('any text is unchanged after printing and loading it', () => {
-    fc.assert(
+  test('any text is unchanged after printing and loading it', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string({ unit: 'binary' }),

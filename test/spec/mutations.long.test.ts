@@ -134,9 +134,9 @@ secrets: {password: {environment: PW}}
 `;
 
 describe('any modified file loads, or is rejected with codes and positions', () => {
-  test('a small file with many features', () => {
+  test('a small file with many features', async () => {
     expect(endsWell(sample)).toBe(true);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyEdit, { minLength: 1, maxLength: 4 }), (edits) =>
         endsWell(edits.reduce(apply, sample)),
       ),
@@ -144,7 +144,7 @@ describe('any modified file loads, or is rejected with codes and positions', () 
     );
   });
 
-  test('random text', () => {
+  test('random text', async () => {
     const words = fc.constantFrom(
       'services:',
       'web:',
@@ -172,20 +172,20 @@ describe('any modified file loads, or is rejected with codes and positions', () 
       '?',
       ',',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(words, { maxLength: 40 }), (pieces) => endsWell(pieces.join(''))),
       { numRuns: 1000 },
     );
   });
 
   const root = join(casesRoot(), 'stacks');
-  test.skipIf(!existsSync(root))('the real files', () => {
+  test.skipIf(!existsSync(root))('the real files', async () => {
     const texts = filesBelow(root)
       .filter((path) => /compose[^/]*\.ya?ml$/.test(path))
       .map((path) => readFileSync(path, 'utf8'))
       .filter((text) => text.length < 6_000);
     expect(texts.length).toBeGreaterThan(50);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(texts.length - 1),
         fc.array(anyEdit, { minLength: 1, maxLength: 3 }),

@@ -64,7 +64,7 @@ test('a no-break space after an instruction is named', () => {
   );
 });
 
-test('a text with line feeds and without a fence stays as it is', () => {
+test('a text with line feeds and without a fence stays as it is', async () => {
   const line = fc.string({ unit: fc.constantFrom('a', '=', '\r', '`', ' ') });
-  fc.assert(fc.property(line, line, (a, b) => cleanSaved(`x${a}\n${b}x`) === `x${a}\n${b}x`));
+  await fc.assert(fc.property(line, line, (a, b) => cleanSaved(`x${a}\n${b}x`) === `x${a}\n${b}x`));
 });

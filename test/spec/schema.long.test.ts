@@ -25,19 +25,19 @@ function agrees(model: unknown): boolean {
 }
 
 describe('schemas/compose.json accepts and rejects the same values as the published schema', () => {
-  test('for random values', () => {
-    fc.assert(fc.property(anyValue, agrees));
+  test('for random values', async () => {
+    await fc.assert(fc.property(anyValue, agrees));
   });
 
-  test('for models that use every key', () => {
-    fc.assert(
+  test('for models that use every key', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => agrees(sampleWithoutJobs(seed))),
       { numRuns: 3000 },
     );
   });
 
-  test('for such models with up to four changes', () => {
-    fc.assert(
+  test('for such models with up to four changes', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.array(anyMutation, { minLength: 1, maxLength: 4 }), (seed, mutations) =>
         agrees(mutations.reduce<unknown>(mutate, sampleWithoutJobs(seed))),
       ),
@@ -45,19 +45,22 @@ describe('schemas/compose.json accepts and rejects the same values as the publis
     );
   });
 
-  test.skipIf(!hasSets('stacks', 'cases/compose-go'))('for real files, also with modifications', () => {
-    const models = realModels();
-    expect(models.length).toBeGreaterThan(50);
-    expect(models.filter((model) => !agrees(model))).toEqual([]);
-    fc.assert(
-      fc.property(
-        fc.nat(models.length - 1),
-        fc.array(anyMutation, { minLength: 1, maxLength: 3 }),
-        (index, mutations) => agrees(mutations.reduce<unknown>(mutate, models[index])),
-      ),
-      { numRuns: 3000 },
-    );
-  });
+  test.skipIf(!hasSets('stacks', 'cases/compose-go'))(
+    'for real files, also with modifications',
+    async () => {
+      const models = realModels();
+      expect(models.length).toBeGreaterThan(50);
+      expect(models.filter((model) => !agrees(model))).toEqual([]);
+      await fc.assert(
+        fc.property(
+          fc.nat(models.length - 1),
+          fc.array(anyMutation, { minLength: 1, maxLength: 3 }),
+          (index, mutations) => agrees(mutations.reduce<unknown>(mutate, models[index])),
+        ),
+        { numRuns: 3000 },
+      );
+    },
+  );
 
   test('all 93 keys of a service have a description', () => {
     const service = composeSchema().definitions?.['service']?.properties ?? {};

@@ -140,8 +140,8 @@ test.for([
   expect(words.ok ? words.value : undefined).toEqual(want);
 });
 
-test('quoted words are restored', () => {
-  fc.assert(
+test('quoted words are restored', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string().filter((one) => !one.includes("'"))), (words) => {
       const out = splitShellWords(words.map((one) => `'${one}'`).join(' '));
       return out.ok && JSON.stringify(out.value) === JSON.stringify(words);

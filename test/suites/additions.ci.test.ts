@@ -54,8 +54,8 @@ test('a new test file comes second, and a folder with many tests leaves time for
   expect(chosen).toContain('test/e2e/images/signatures.e2e.ts');
 });
 
-test('no change exceeds the bounds, and a changed test is either run or named', () => {
-  fc.assert(
+test('no change exceeds the bounds, and a changed test is either run or named', async () => {
+  await fc.assert(
     fc.property(fc.subarray(sources), fc.subarray(long), (code, tests) => {
       const { chosen, leftOut } = additionsOf([...code, ...tests], files);
       for (const kind of ['unit', 'e2e']) {

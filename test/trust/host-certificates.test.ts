@@ -82,8 +82,8 @@ test('a wildcard covers exactly one label', () => {
   ]);
 });
 
-test('no damage to a secret makes the check throw, or quote the key', () => {
-  fc.assert(
+test('no damage to a secret makes the check throw, or quote the key', async () => {
+  await fc.assert(
     fc.property(fc.nat(pem.length), fc.nat(80), fc.string(), (at, length, inserted) => {
       const message = faultIn(pem.slice(0, at) + inserted + pem.slice(at + length));
       expect(message ?? '').not.toContain(key.split('\n')[2]);

@@ -9,8 +9,8 @@ const part = fc
   )
   .map(([character, count]) => character.repeat(count));
 
-test('messages arrive whole and in order, and little more than one piece is under way', () => {
-  fc.assert(
+test('messages arrive whole and in order, and little more than one piece is under way', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(part, { minLength: 1, maxLength: 6 }), { maxLength: 5 }),
       (messages) => {

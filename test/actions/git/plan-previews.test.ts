@@ -19,9 +19,9 @@ const branch = fc.string({
 
 const roomFor = (room: number) => ({ room, isTaken: () => false });
 
-test('a pattern matches what the same regular expression matches', () => {
+test('a pattern matches what the same regular expression matches', async () => {
   const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(text('a', '/', '*'), text('a', '/', 'b'), (pattern, name) => {
       const expected = new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name);
       expect(matchesName([pattern], name)).toBe(expected);
@@ -39,9 +39,9 @@ test('a label is the readable form of its branch', () => {
   ]);
 });
 
-test('previews follow their branches within the bound, and none makes room for another', () => {
+test('previews follow their branches within the bound, and none makes room for another', async () => {
   const rounds = fc.array(fc.uniqueArray(branch, { maxLength: 6 }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(rounds, fc.integer({ min: 1, max: 4 }), (all, room) => {
       let present = planPreviews([], [], roomFor(room)).added;
       for (const wanted of all.flatMap((one) => [one, one])) {

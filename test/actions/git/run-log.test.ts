@@ -4,9 +4,9 @@ import { shellWord } from '../../../src/base/shell-word.ts';
 import { dotenvText } from '../../../src/model/revisions/variables.ts';
 import { fc } from '../../property.ts';
 
-test('a secret is hidden however Flotilla has quoted it', () => {
+test('a secret is hidden however Flotilla has quoted it', async () => {
   const middle = fc.string({ unit: fc.constantFrom("'", '"', '\\', '$', '\t', '\n', ' ', 'a') });
-  fc.assert(
+  await fc.assert(
     fc.property(middle, (text) => {
       const KEY = `first${text}second`;
       const log = new RunLog({ secrets: { KEY } });

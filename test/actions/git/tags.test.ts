@@ -56,10 +56,10 @@ test('the tags that a user may wait for are named', () => {
   });
 });
 
-test('the highest version wins, in any order, and beside any words', () => {
+test('the highest version wins, in any order, and beside any words', async () => {
   const version = fc.tuple(fc.nat(12), fc.nat(12), fc.nat(120));
   const stray = fc.stringMatching(/^v[a-uw-z][a-z\d.-]{0,12}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(version, { minLength: 1 }), fc.array(stray), (versions, strays) => {
       const [highest] = versions.toSorted((a, b) => b[0] - a[0] || b[1] - a[1] || b[2] - a[2]);
       const tags = versions.flatMap((one) => [`v${one.join('.')}`, `v${one.join('.')}1-rc1`]);
@@ -68,10 +68,10 @@ test('the highest version wins, in any order, and beside any words', () => {
   );
 });
 
-test('a pattern matches like its regular expression', () => {
+test('a pattern matches like its regular expression', async () => {
   const parts = { '*': '.*', a: 'a', 1: '1', '/': '/', '[0-9]': '\\d', '[!a]': '[^a]' };
   const pattern = fc.array(fc.constantFrom(...Object.keys(parts)), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.stringMatching(/^[a12/]{0,5}$/), (given, name) => {
       const expression = new RegExp(`^${given.map((one) => parts[one]).join('')}$`);
       expect(matchesName([given.join('')], name)).toBe(expression.test(name));
@@ -97,11 +97,11 @@ test.for([
   expect(followTags(first, [...commits.keys()], 'v7').tag).toBe('v7');
 });
 
-test('a chosen tag that still exists only yields to one that is new', () => {
+test('a chosen tag that still exists only yields to one that is new', async () => {
   const tags = fc.uniqueArray(fc.stringMatching(/^v(ue)?[1-3](\.[01]){0,2}(-fix|-rc1|b)?$/), {
     minLength: 1,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(tags, tags, (before, more) => {
       const stored = { ...followTags({ pattern: 'v*', seen: '' }, before), tag: before[0] };
       const pushed = more.filter((one) => !before.includes(one));

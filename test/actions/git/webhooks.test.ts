@@ -128,9 +128,9 @@ test('a relative submodule stays on the server', () => {
   expect(submoduleUrl('git@a.example:t/r.git', '../../../../l.git')).toBe('git@a.example:l.git');
 });
 
-test('at most one run waits, for the newest commit, and it stays forced', () => {
+test('at most one run waits, for the newest commit, and it stays forced', async () => {
   const step = fc.constantFrom('push', 'poll', 'sync', 'begin');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let runs: GitRun[] = [];
       let isSynced = false;

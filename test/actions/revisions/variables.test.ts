@@ -77,9 +77,9 @@ test('a change with one bad variable changes nothing', async () => {
   expect(read()).toEqual({});
 });
 
-test('any value survives a .env file', () => {
+test('any value survives a .env file', async () => {
   const value = fc.string({ unit: fc.constantFrom(...'a0n $\\"\'#{}=\n\r\té`'.split('')) });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (A, B) => {
       const read = parseDotenv(dotenvText({ A, B }), { lookup: () => 'wrong' });
       expect(Object.fromEntries(read.values)).toEqual({ A, B });

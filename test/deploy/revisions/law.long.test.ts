@@ -59,7 +59,7 @@ test.for(ways.flatMap((first) => ways.map((second) => [first, second])))(
   'a revision made by %s and deployed untouched by %s has an empty plan',
   { timeout: 120_000 },
   async ([first, second]) => {
-    const law = fc.asyncProperty(projects, async ({ has, own, flags: wanted, start }) => {
+    const law = fc.property(projects, async ({ has, own, flags: wanted, start }) => {
       const used = [first, second, ...(first === 'up' || first === 'push' ? [] : [start])];
       // A repository has no shell and no flags, and a written project has no place for `--scale`.
       const flags = used.includes('push') ? { shell: {} } : wanted;

@@ -156,7 +156,7 @@ test('a former worker passes requests on a kept connection to the current one, w
 test('HAProxy accepts the configuration of any valid routes', async () => {
   const odd = `${dir}/odd`;
   mkdirSync(odd);
-  const services = fc.sample(oddRoute, { numRuns: 1_000, seed: 23 }).map((one, index) => {
+  const services = (await fc.sample(oddRoute, { numRuns: 1_000, seed: 23 })).map((one, index) => {
     const own = { path: '/p', ...one, host: `n${index}.${one.host}` };
     const service = routed(`s${index}`, [own, { host: own.host, tls: own.tls }], [server('a', a)]);
     return withFiles(

@@ -116,7 +116,7 @@ const history = fc.record({
 
 test('the files that a build asks for give what the whole context gives, and have the stamps of its listing', async () => {
   settleFiles();
-  const property = fc.asyncProperty(history, async ({ entries, ignored, reads }) => {
+  const property = fc.property(history, async ({ entries, ignored, reads }) => {
     const context = mkdtempSync(join(dir, 'context-'));
     const ignore = compileIgnore(ignored).value;
     make(context, entries);

@@ -210,7 +210,7 @@ describe('a malicious layer changes nothing outside', () => {
     expect(outside()).toEqual(before);
   });
 
-  test('random archives never do, and only fail with a defined error', () => {
+  test('random archives never do, and only fail with a defined error', async () => {
     const part = fc.constantFrom(
       'a',
       'b',
@@ -241,7 +241,7 @@ describe('a malicious layer changes nothing outside', () => {
     });
     const before = outside();
     let round = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { minLength: 1, maxLength: 12 }), (entries) => {
         const into = join(layer, `round-${(round += 1)}`);
         mkdirSync(into);

@@ -162,7 +162,7 @@ describe('a directory is packed as a layer', needsOwners, () => {
     ]);
   });
 
-  test('with any file contents and names', () => {
+  test('with any file contents and names', async () => {
     const name = fc
       .string({ unit: 'binary', minLength: 1, maxLength: 60 })
       .filter(
@@ -173,7 +173,7 @@ describe('a directory is packed as a layer', needsOwners, () => {
           one !== '..' &&
           Buffer.byteLength(one) < 250,
       );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(name, fc.uint8Array({ maxLength: 2000 }), { maxKeys: 6 }), (files) => {
         rmSync(upper, { recursive: true, force: true });
         mkdirSync(upper);

@@ -187,8 +187,8 @@ describe('invariants', () => {
     mode: fc.integer({ min: 0, max: 0o7777 }),
   });
 
-  test('an archive is read the same way, whatever the size of its chunks', () => {
-    fc.assert(
+  test('an archive is read the same way, whatever the size of its chunks', async () => {
+    await fc.assert(
       fc.property(
         fc.array(entry, { maxLength: 8 }),
         fc.integer({ min: 1, max: 2000 }),
@@ -207,8 +207,8 @@ describe('invariants', () => {
     );
   });
 
-  test('random bytes never cause unexpected errors', () => {
-    fc.assert(
+  test('random bytes never cause unexpected errors', async () => {
+    await fc.assert(
       fc.property(
         fc.array(entry, { minLength: 1, maxLength: 4 }),
         fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 6 }),

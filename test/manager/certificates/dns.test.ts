@@ -166,7 +166,7 @@ describe('credentials', () => {
     expect(JSON.stringify(read)).not.toContain('private');
   });
 
-  test('no provider takes a file, a program or a URL, or works without credentials', () => {
+  test('no provider takes a file, a program or a URL, or works without credentials', async () => {
     for (const provider of dnsProviderNames)
       expect(readDnsCredentials(provider, '')).toMatchObject({
         hint: expect.not.stringMatching(/FILE|PATH|DIR|URL|HOOK|PROFILE|CONFIG|undefined/),
@@ -175,7 +175,7 @@ describe('credentials', () => {
       fc.string(),
       fc.string().map((value) => `DESEC_TOKEN=${value}`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), (lines) => {
         const read = readDnsCredentials('desec', lines.join('\n'));
         if ('variables' in read) expect(Object.keys(read.variables)).toEqual(['DESEC_TOKEN']);

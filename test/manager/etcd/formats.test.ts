@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../src/base/secret.ts';
 import { isInDir, keyAfter, Keys, recordBytesOf, tokenOf } from '../../../src/manager/etcd/keys.ts';
@@ -66,7 +66,7 @@ describe('a sealed value', () => {
 });
 
 describe('a record', () => {
-  test('returns its transactions, and is refused if it ends within one', () => {
+  test('returns its transactions, and is refused if it ends within one', async () => {
     const transactions = fc.array(
       fc.record({
         requestId: fc.string(),
@@ -74,7 +74,7 @@ describe('a record', () => {
       }),
       { minLength: 1 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(transactions, fc.integer({ min: 1, max: 10 }), (given, cut) => {
         const all = given.map(({ requestId, text }) => ({
           requestId,
@@ -124,9 +124,9 @@ describe('keys', () => {
     ).toEqual([]);
   });
 
-  test('tokens sort like their numbers', () => {
+  test('tokens sort like their numbers', async () => {
     const pair = fc.tuple(fc.maxSafeNat(), fc.nat());
-    fc.assert(
+    await fc.assert(
       fc.property(
         pair,
         pair,
@@ -136,12 +136,12 @@ describe('keys', () => {
     );
   });
 
-  test('pages have exactly the newer records, and fit into a response', () => {
+  test('pages have exactly the newer records, and fit into a response', async () => {
     const record = fc.record({
       memberId: fc.constantFrom('a', 'a.b', 'c'),
       sizeBytes: fc.nat(1_500_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { maxLength: 40 }), fc.nat(20), (log, after) => {
         const listed = log
           .map(({ memberId, sizeBytes }, at) => ({

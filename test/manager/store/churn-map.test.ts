@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ChurnMap } from '../../../src/manager/store/churn-map.ts';
 import { fc } from '../../property.ts';
 
-test('it has the same content and order as a Map after the same operations, however many entries were removed', () => {
-  fc.assert(
+test('it has the same content and order as a Map after the same operations, however many entries were removed', async () => {
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({ key: fc.nat({ max: 40 }), isRemoved: fc.boolean(), times: fc.constantFrom(1, 300) }),

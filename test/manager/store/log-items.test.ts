@@ -29,8 +29,8 @@ const item: fc.Arbitrary<LogItem> = fc.oneof(
     .map((entries): LogItem => ({ kind: 'entries', entries })),
 );
 
-test('a batch is decoded as it was encoded, and its facts match its items', () => {
-  fc.assert(
+test('a batch is decoded as it was encoded, and its facts match its items', async () => {
+  await fc.assert(
     fc.property(fc.array(item, { maxLength: 6 }), (items) => {
       const bytes = encodeItems(items);
       expect(decodeItems(bytes)).toEqual(items);

@@ -21,9 +21,9 @@ test('tasks of one service share equal values, and nothing else', () => {
   expect(other.ports).not.toBe(first.ports);
 });
 
-test('tasks keep all values that differ', () => {
+test('tasks keep all values that differ', async () => {
   const part = fc.jsonValue({ maxDepth: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(part, part, part), { minLength: 2, maxLength: 6 }), (parts) => {
       const shared = new SharedValues();
       // NOTE: the values of the fields don't matter for sharing them.
