@@ -112,7 +112,7 @@ async function write(source: string, output: OutputOptions): Promise<RolldownOut
     // V8 keeps the text of a file, with two bytes for each character if one of them needs that. Functions
     // keep their names, for stack traces.
     minify: {
-      compress: true,
+      compress: { keepNames: { function: true, class: true } },
       mangle: { keepNames: true },
       codegen: { removeWhitespace: true, asciiOnly: true },
     },

@@ -125,7 +125,7 @@ export function findPortHolder(options: {
 /** NOTE: Node.js names its main thread, so the command line says more: `node server.js`. */
 function programName(pid: string): string {
   const name = readOrEmpty(() => readFileSync(`/proc/${pid}/comm`, 'utf8')).trim();
-  if (name !== 'MainThread') return name;
+  if (!name.endsWith('MainThread')) return name;
   const words = (commandLineOf(Number(pid)) ?? []).filter((word) => !word.startsWith('-'));
   return words
     .slice(0, 2)

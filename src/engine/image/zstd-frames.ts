@@ -14,11 +14,10 @@ export function isZstd(head: Uint8Array): boolean {
 
 /**
  * Decompresses all frames of a zstd stream. Parallel compressors and `zstd:chunked` layers write many frames,
- * but Node's decompressor drops what follows a frame in the same chunk. So each chunk is divided at the ends of
- * frames.
+ * but Node.js 26.0 drops what follows a frame in the same chunk. So each chunk is divided at the ends of frames.
  */
 export function zstdDecompressor(options: { readonly chunkSize?: number } = {}): Transform {
-  const stream: Transform = createZstdDecompress(options);
+  const stream: Transform = createZstdDecompress({ ...options, rejectGarbageAfterEnd: true });
   const decompress = stream._transform.bind(stream);
   const divide = frameDivider();
   stream._transform = (chunk: Buffer, encoding, done): void => {
