@@ -18,7 +18,7 @@ beforeAll(async () => {
   await needDebian('gcc=gcc');
   const base = world.project({
     Dockerfile:
-      'FROM node:24\nRUN rm -r /usr/local/lib/node_modules/npm\nCOPY package /usr/local/lib/node_modules/npm',
+      'FROM node:26\nRUN rm -r /usr/local/lib/node_modules/npm\nCOPY package /usr/local/lib/node_modules/npm',
   });
   host('npm pack --silent npm@12; tar -xf npm-*.tgz', base);
   await world.ok(['build', '-t', 'with-npm-12', base], slow);
