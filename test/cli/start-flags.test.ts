@@ -33,7 +33,9 @@ test('a chosen Node.js that is too old is skipped with a warning', () => {
     encoding: 'utf8',
     env: { ...process.env, FLOTILLA_NODEJS: '/bin/false' },
   });
-  expect(stderr).toContain('warning: FLOTILLA_NODEJS (/bin/false) is not Node.js 26 or later');
+  expect(stderr).toBe(
+    'flotilla: warning: FLOTILLA_NODEJS (/bin/false) is not Node.js 26 or later, so it is not used\n',
+  );
   expect(stdout).toContain('(Node.js v26.');
   expect(status).toBe(0);
 });
