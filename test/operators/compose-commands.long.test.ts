@@ -77,3 +77,13 @@ test('a container that has lost the owner of its network is not called running',
   expect(printed).toContain('app-side-1  Recreated');
   expect(printed).not.toContain('Running');
 });
+
+test('a service that is scaled to 0 needs no image that it may not pull', async () => {
+  const { run, attempt, write, release, running } = await scene();
+  release(1);
+  write({ web: { image }, idle: { image: 'absent:1', pull_policy: 'never', scale: 0 } });
+  expect(await run('compose up -d --dry-run')).not.toContain('absent');
+  await run('compose up -d');
+  expect(running()).toHaveLength(1);
+  expect(await attempt('compose up -d --scale idle=1')).toMatch(/^failed.*no such image: absent:1/s);
+});

@@ -56,7 +56,7 @@ export async function* preflight(
   const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
   // A service that is scaled to 0 needs nothing yet.
   const services = startedServices(deployment)
-    .filter(([name, one]) => hasTriggers(one) || replicasOf(name, one, deployment.options) > 0)
+    .filter((one) => !isScaledToZero(one, deployment))
     .map(([name, one]): Named => [name, isOnlyCreated ? { ...one, ports: [] } : one]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
@@ -114,7 +114,11 @@ export function wantedImages(
   deployment: Deployment,
 ): readonly (WantedImage & { readonly path: string; readonly isBuilt: boolean })[] {
   const images = new Map<string, WantedImage & { readonly path: string; readonly isBuilt: boolean }>();
-  for (const [name, service] of startedServices(deployment)) {
+  // As in Docker, a service that is scaled to 0 pulls its images, but doesn't need them if it may not pull.
+  const services = startedServices(deployment).filter(
+    (one) => !isScaledToZero(one, deployment) || pullPolicyOf(one[1], deployment.options) !== 'never',
+  );
+  for (const [name, service] of services) {
     if (service.image === undefined) continue;
     const policy = pullPolicyOf(service, deployment.options);
     const wanted = {
@@ -127,7 +131,7 @@ export function wantedImages(
     const known = images.get(service.image);
     if (known === undefined || wanted.policy === 'always') images.set(service.image, wanted);
   }
-  for (const [name, service] of startedServices(deployment))
+  for (const [name, service] of services)
     for (const { key, reference } of furtherImagesOf(service)) {
       if (images.has(reference) || builtImageId(service, reference) !== null) continue;
       const wanted = pullPolicyOf(service, deployment.options);
@@ -145,6 +149,10 @@ export function startedServices({ project, options }: Deployment): readonly Name
     services: options.services,
     withDependencies: !options.noDeps,
   });
+}
+
+function isScaledToZero([name, service]: Named, { options }: Deployment): boolean {
+  return !hasTriggers(service) && replicasOf(name, service, options) === 0;
 }
 
 /** A proxy that reads Docker's socket would not see its neighbours. */
