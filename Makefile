@@ -107,7 +107,8 @@ docker-py: build  ## Run the integration tests of docker-py 7.2.0: DIR=its sourc
 
 .PHONY: differential
 differential: build  ## Run random commands against Docker and Flotilla, and compare: [STORIES=compose|swarm] [SEEDS=n] [SEED=first] [JOBS=n] [MINUTES=n] [RELEASE=commit] (root)
-	scripts/need.sh docker-registry=docker-registry $(if $(STORIES),slirp4netns=slirp4netns tini=tini) >&2
+	scripts/can-run-containers.sh >&2
+	scripts/need.sh docker-registry=docker-registry >&2
 	node examples/images/build.ts busybox >&2
 	FLOTILLA_TEST_MIRROR=$$(examples/images/registry.sh start) \
 	  node test/differential/$(if $(STORIES),stories/)main.ts
