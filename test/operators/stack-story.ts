@@ -21,8 +21,9 @@ import { pick } from './world.ts';
 
 type Stage = Awaited<ReturnType<typeof scene>>;
 
-/** The simulation has no builds, no mounted files, and no containers of `run`. */
-const unsimulated = /\.build |secret|config(?!:| \{)|file\.txt|bind|^compose run|prune -/;
+/** The simulation has no builds, no mounted files, no containers of `run`, and no scripts that read names. */
+const unsimulated =
+  /\.build |secret|config(?!:| \{)|file\.txt|bind|^compose run|prune -|^exec|^note|NOTED/;
 const restMs = 40_000;
 
 /** The steps of a Swarm story. Each deployment is followed by a lost node or a reboot now and then. */

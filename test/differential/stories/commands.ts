@@ -194,6 +194,7 @@ function composeCommand(drawing: Drawing): Step {
 
 function containerCommand(drawing: Drawing): Step {
   const { random, kind } = drawing;
+  if (kind === 'swarm' && chance(random, 15)) return `exec ${containerOf(drawing)}.task true`;
   const verbs =
     kind === 'swarm' ? ['kill', 'kill', 'rm -f', 'stop'] : ['kill', 'rm -f', 'stop', 'start', 'restart'];
   return chance(random, 80)

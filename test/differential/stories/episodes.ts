@@ -2,7 +2,7 @@ import { pick, type Step } from '../steps.ts';
 import { command, deployment, opposites, reaction, themed } from './commands.ts';
 import { breakage, chance, containerOf, type Drawing, edit, repair, someService } from './edits.ts';
 import { repository } from './registry.ts';
-import { cleanUp, serviceChange, serviceRollback } from './swarm-commands.ts';
+import { cleanUp, scriptedUndo, serviceChange, serviceRollback } from './swarm-commands.ts';
 import type { EpisodeName } from './themes.ts';
 import { checkoutOf, projectOf } from './workspace.ts';
 
@@ -18,6 +18,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   undo,
   pause,
   turns,
+  hostNetwork,
   move,
   foreground,
   rehearsal,
@@ -63,6 +64,7 @@ export function* failure(now: () => Drawing, version: number): Generator<Step> {
 function* undo(now: () => Drawing, version: number): Generator<Step> {
   const { random, kind, theme } = now();
   if (kind === 'compose') return yield* release(now, version);
+  if (chance(random, 15)) return yield* scriptedUndo(now(), version);
   if (chance(random, theme.edits.includes('content') ? 80 : 40)) {
     yield* edit(now, version);
     yield deployment(now());
@@ -113,6 +115,23 @@ function* turns(now: () => Drawing): Generator<Step> {
   const here = `cd ${workspace.cwd}`;
   if (chance(random, 70)) yield* [here, back, there];
   yield* [otherAway, here, back];
+}
+
+/** A service moves to the host's network and back, and keeps its port on the host. */
+function* hostNetwork(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind, workspace } = now();
+  const name = someService(now());
+  const { model, override } = checkoutOf(workspace);
+  const isUnsuited =
+    /network|replicas|JOB|:81/.test(JSON.stringify([model.services[name], override[name]])) ||
+    new RegExp(`8084|service:${name}`).test(JSON.stringify(workspace));
+  if (kind === 'swarm' || isUnsuited) return yield* release(now, version);
+  const published = `set ${name}.ports ["8084:80"]`;
+  if (chance(random, 50)) yield* [published, 'compose up -d'];
+  yield* [`unset ${name}.ports`, `set ${name}.network_mode host`, `set ${name}.environment.PORT 8084`];
+  yield deployment(now());
+  yield* [`unset ${name}.network_mode`, `unset ${name}.environment.PORT`, published];
+  yield deployment(now());
 }
 
 /** Work goes on in a second project, or a second checkout. */

@@ -296,9 +296,11 @@ function stillServes(turn: Turn): Finding[] {
 function mayStayDown(
   { step, ours }: Turn,
   service: string,
-  { deploy, healthcheck, volumes, volumes_from }: any,
+  { cpuset, deploy, healthcheck, volumes, volumes_from }: any,
 ): boolean {
   if (deploy?.replicas === 0 || /=0|--replicas 0|--no-start/.test(step)) return true;
+  // A container that can't be started has opened no data, so only `update_config` keeps it.
+  if (cpuset !== undefined && deploy?.update_config !== undefined) return true;
   const hasBrokenContainer = ours.after.containers.some(
     (one) => one.service === service && (one.state !== 'created' || one.isTask),
   );

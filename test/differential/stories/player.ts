@@ -17,6 +17,7 @@ import {
   filesOf,
   isEdit,
   mergedFile,
+  notedImage,
   type Workspace,
 } from './workspace.ts';
 
@@ -35,6 +36,7 @@ export class Player {
   #background: { readonly child: ChildProcess; readonly ended: Promise<Ran> } | undefined;
   #listener: Server | undefined;
   #lastOutputMs = 0;
+  #notedImage = '';
 
   private constructor(stage: Stage) {
     this.#stage = stage;
@@ -68,10 +70,13 @@ export class Player {
     }
     const before = /@|^interrupt /.test(step) ? await this.look() : { containers: [], volumes: [] };
     if (step.startsWith('end-process ')) return this.#endProcess(before, step.replace(/.*@/, ''));
+    if (step.startsWith('note-image ')) return this.#noteImage(step.split(' ')[1]);
     if (step.includes(mergedFile)) await this.#merge();
     const args = step
       .replace(/^interrupt | &$/, '')
-      .replace(/@(\w+)/, (_, service) => firstOf(before, service))
+      .replace(/@(\w+)\.task/, (_, service) => firstOf(before, service)?.taskName ?? 'absent')
+      .replace(/@(\w+)/, (_, service) => firstOf(before, service)?.id ?? 'absent')
+      .replace(notedImage, this.#notedImage)
       .split(' ')
       .map((word) => (word === '""' ? '' : word));
     const child = this.#stage.start(this.#workspace.cwd, args);
@@ -144,10 +149,19 @@ export class Player {
 
   async #merge(): Promise<void> {
     this.#writeFiles('release');
-    const start = (): ChildProcess =>
-      this.#stage.start('release', ['stack', 'config', '-c', 'compose.yaml']);
-    const { stdout } = await runProcess(start, { timeoutMs: stretched(commandMs) });
+    const { stdout } = await this.#run('release', ['stack', 'config', '-c', 'compose.yaml']);
     writeFileSync(join(this.#stage.pathOf(this.#workspace.cwd), mergedFile), stdout);
+  }
+
+  async #noteImage(service: string): Promise<Result> {
+    const format = '{{.Spec.TaskTemplate.ContainerSpec.Image}}';
+    const ran = await this.#run(this.#workspace.cwd, ['service', 'inspect', '-f', format, service]);
+    this.#notedImage = ran.stdout.trim() || `${repository}:1`;
+    return resultOf(ran);
+  }
+
+  #run(dir: string, args: readonly string[]): Promise<Ran> {
+    return runProcess(() => this.#stage.start(dir, args), { timeoutMs: stretched(commandMs) });
   }
 
   async #untilSilent(): Promise<Result> {
@@ -184,7 +198,6 @@ function resultOf({ code, stdout, stderr }: Ran): Result {
   };
 }
 
-function firstOf({ containers }: Scene, service: string): string {
-  const own = containers.filter((one) => one.service === service && (!one.isTask || one.pid !== 0));
-  return own[0]?.id ?? 'absent';
+function firstOf({ containers }: Scene, service: string): Container | undefined {
+  return containers.find((one) => one.service === service && (!one.isTask || one.pid !== 0));
 }

@@ -11,6 +11,8 @@ export type Container = {
   /** `app_web`, as in Swarm, or `app_web/run` for a container of `compose run`. */
   readonly service: string;
   readonly isTask: boolean;
+  /** `app_web.1.ID` */
+  readonly taskName?: string | undefined;
   readonly state:
     | 'created'
     | 'starting'
@@ -88,6 +90,7 @@ function containerOf(inspected: any, services: any[]): Container {
     name: Name.slice(1),
     service: isOneOff ? `${ofCompose}/run` : (label('swarm.service.name') ?? ofCompose),
     isTask: !isOneOff && label('swarm.service.name') !== undefined,
+    taskName: label('swarm.task.name'),
     state: stateOf(inspected),
     pid,
     startedAt: State.StartedAt,

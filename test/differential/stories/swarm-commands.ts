@@ -1,7 +1,7 @@
 import { pick, type Step } from '../steps.ts';
 import { chance, type Drawing, ports, someService } from './edits.ts';
 import { repository } from './registry.ts';
-import { checkoutOf, mergedFile, projectOf } from './workspace.ts';
+import { checkoutOf, mergedFile, notedImage, projectOf } from './workspace.ts';
 
 // The commands and flags are those of `docker stack --help`, `docker service --help`, `secret` and `config`.
 
@@ -79,6 +79,8 @@ const lists = [
   ['--constraint', 'node.role==manager', 'node.role==manager'],
   ['--placement-pref', 'spread=node.labels.zone', 'spread=node.labels.zone'],
   ['--mount', 'type=volume,src=shared,dst=/data', '/data'],
+  // `data` is also a key in the stack's file.
+  ['--mount', 'type=volume,src=data,dst=/data', '/data'],
   ['--mount', 'type=tmpfs,dst=/scratch', '/scratch'],
 ];
 
@@ -118,6 +120,16 @@ export function serviceChange(drawing: Drawing, version: number): Step {
 export function serviceRollback(drawing: Drawing): Step {
   const verb = pick(drawing.random, ['rollback', 'rollback -d', 'rollback -d', 'update -d --rollback']);
   return `service ${verb} ${serviceOf(drawing)}`;
+}
+
+/** How scripts undo an update: by a rollback after its failure, or with the image that they have noted. */
+export function scriptedUndo(drawing: Drawing, version: number): Step[] {
+  const service = serviceOf(drawing);
+  const update = (image: string): Step => `service update -d --image ${image} ${service}`;
+  return pick(drawing.random, [
+    [update(`${repository}:missing`), `service rollback -d ${service}`],
+    [`note-image ${service}`, `tag ${version}`, update(`${repository}:latest`), update(notedImage)],
+  ]);
 }
 
 /** Removes something that the story has used. After a rotation, that is mostly the former secret or config. */

@@ -15,6 +15,7 @@ export type EpisodeName =
   | 'undo'
   | 'pause'
   | 'turns'
+  | 'hostNetwork'
   | 'move'
   | 'foreground'
   | 'rehearsal'
@@ -35,7 +36,7 @@ export type Theme = {
 
 const ports: Theme = {
   keys: /ports|healthcheck/,
-  episodes: ['release'],
+  episodes: ['release', 'release', 'release', 'hostNetwork'],
   edits: ['handOver', 'key'],
   commands: /-P|publish|-p |stop|start/,
 };

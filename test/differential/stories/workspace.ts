@@ -37,6 +37,9 @@ export const emptyWorkspace: Workspace = {
 /** The output of `stack config`, made in a directory that is not named like the stack. */
 export const mergedFile = 'merged.yaml';
 
+/** In a command, this word stands for the image that the last `note-image` has seen. */
+export const notedImage = 'NOTED';
+
 export function isEdit(step: Step): boolean {
   return /^(?:set|unset|declare|override|move|write|tag|cd|listen) /.test(step);
 }
@@ -139,7 +142,7 @@ function completed(name: string, services: any): any {
     depends_on: Array.isArray(depends_on)
       ? depends_on.filter(isThere)
       : depends_on && Object.fromEntries(Object.entries(depends_on).filter(([other]) => isThere(other))),
-    network_mode: shared,
+    network_mode: network_mode === 'host' ? 'host' : shared,
     volumes_from: volumes_from?.filter(isThere),
     ...rest,
   };
@@ -148,7 +151,7 @@ function completed(name: string, services: any): any {
 /** The services that this one needs, directly. */
 export function needsOf({ depends_on = [], network_mode, volumes_from = [] }: any): string[] {
   const named = Array.isArray(depends_on) ? depends_on : Object.keys(depends_on);
-  return [...named, ...volumes_from, ...(network_mode === undefined ? [] : [network_mode.slice(8)])];
+  return [...named, ...volumes_from, ...(/(?<=^service:).*/.exec(network_mode ?? '') ?? [])];
 }
 
 /** Whether these words ask for a version that can't be built, pulled or run. */

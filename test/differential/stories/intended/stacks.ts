@@ -1,5 +1,6 @@
 import type { Scene } from '../scene.ts';
 import { containersOf, definitionOf, isDeployment, serves, wasScaled } from '../turn.ts';
+import { notedImage } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
 /** Where `stack` and `service` differ from Swarm on purpose. */
@@ -62,6 +63,15 @@ export const ofStacks: readonly Intended[] = [
       aspect === 'variables' &&
       /--resolve-image (?:changed|never)/.test(step) &&
       earlier.some((one) => one.includes('--image') && one.endsWith(service)),
+  },
+  {
+    quote: '`service inspect` shows a tag without its digest.',
+    explains: ({ aspect }, { step }) => aspect === 'variables' && step.includes(notedImage),
+  },
+  {
+    quote: "`service update` prefers the keys of the stack's file",
+    explains: ({ aspect }, { step }) =>
+      /^(?:volumes|data)$/.test(aspect) && /^service update .*src=data,/.test(step),
   },
   {
     quote: 'The secrets and configs of a stack belong to it.',
