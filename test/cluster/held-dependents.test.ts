@@ -9,6 +9,7 @@ import {
 } from '../../src/cluster/decide/commands.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { serviceRollback } from '../../src/cluster/decide/service-change.ts';
+import { allOf } from '../../src/cluster/state/view.ts';
 import { dependsOn, service } from './world.ts';
 import {
   scope,
@@ -311,5 +312,47 @@ describe('after the update of a dependency was rolled back', () => {
     expect(() => serviceRollback(world.view, { projectName: 'shop', serviceName: 'api' })).toThrow(
       'nothing to roll back',
     );
+  });
+});
+
+describe.for(['tests', 'tests:2'])('with %s behind an unchanged proxy', (image) => {
+  const shop = (api, tests) => ({
+    api: service({ image: api, restart: 'always', ...check }),
+    proxy: service({
+      image: 'proxy',
+      restart: 'always',
+      depends_on: dependsOn({ api: 'service_healthy' }),
+    }),
+    tests: service({ image: tests, depends_on: dependsOn({ proxy: 'service_started' }) }),
+  });
+  const deployed = () => {
+    const healthy = { health: 'healthy' };
+    const world = worldWith({
+      'api:1': healthy,
+      'api:2': healthy,
+      sick: { health: 'unhealthy' },
+      tests: { exits: 0 },
+    });
+    up(world, shop('api:1', 'tests'));
+    world.log.length = 0;
+    return world;
+  };
+  const haveTestsRun = (world) => world.log.some((one) => /^shop-tests-1\S* started/.test(one));
+
+  test('the tests start when only the new version serves', () => {
+    const world = deployed();
+    world.up(file(shop('api:2', image)));
+    for (let ticks = 0; ticks < 500 && !haveTestsRun(world); ticks += 1) world.tick();
+    expect([haveTestsRun(world), serving(world).match(/api:\d/g)]).toEqual([true, ['api:2']]);
+  });
+
+  test('after a failed update, the tests only run once it is mended', () => {
+    const world = deployed();
+    expect([up(world, shop('sick', image)), haveTestsRun(world)]).toEqual(['failed', false]);
+    const repair = file(shop('api:2', image));
+    world.up({ ...repair, options: { ...repair.options, services: ['api'] } });
+    world.settle(500);
+    expect(haveTestsRun(world)).toBe(true);
+    expect(allOf(world.view, 'service').filter((one) => one.failedDependency != null)).toEqual([]);
   });
 });

@@ -1,3 +1,4 @@
+import { derived } from '../../base/derived.ts';
 import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
@@ -42,7 +43,8 @@ const holds: Verdict = { kind: 'holds' };
 
 /**
  * The combined verdict on all dependencies of a service, or on those `among` the given services: the first
- * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold.
+ * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold, and the updates of
+ * indirect dependencies.
  */
 export function verdictOf(
   project: ProjectGraph,
@@ -50,12 +52,33 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
+  const updates = among === null ? updatesAwaitedBy(project, service) : [];
   return combined([
     ...missingOwners(project, service),
     among === null ? verdictOfHold(project, service) : holds,
     ...edges.map((edge) => verdictOfEdge(project, edge)),
+    ...updates.map((edge) => verdictOfEdge(project, edge)).filter((one) => one.kind === 'waits'),
   ]);
 }
+
+/**
+ * Returns the edges to the updating services that an idle service needs, also through others. Without this wait, tests
+ * behind a proxy would run against the old version. A service in the middle of its own update must not stay down for it.
+ */
+export function updatesAwaitedBy(project: ProjectGraph, service: ServiceObject): Edge[] {
+  const updating = updatingServices(project);
+  const isIdle = (task: TaskObject): boolean =>
+    !isAlive(task) && (task.rollout === undefined || task.status.startedMs !== null);
+  if (updating.size === 0 || project.tasks.get(service.name)?.every(isIdle) !== true) return [];
+  return needsOf(project, service, { isDeep: true }).filter((edge) => updating.has(edge.to));
+}
+
+const updatingServices = derived(
+  ({ services }: ProjectGraph): ReadonlySet<string> =>
+    new Set(
+      services.values().flatMap((one) => (presentUpdate(one)?.endedMs === null ? [one.name] : [])),
+    ),
+);
 
 /**
  * Whether the dependency that had failed for a service is mended. It is not if a command has only got it out of the
@@ -149,15 +172,15 @@ function missingOwners(project: ProjectGraph, { name, spec }: ServiceObject): Fa
 /**
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
  * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
- * The container of `compose run` waits for all that its required dependencies need, even if these are running.
+ * `isDeep` adds all that the required dependencies need, even if these are running. `compose run` waits for all of it.
  */
 function needsOf(
   project: ProjectGraph,
   { name, run, spec, ignoredDependencies = [] }: ServiceObject,
+  { isDeep } = { isDeep: run !== undefined && spec.depends_on !== undefined },
 ): Edge[] {
   const found: Edge[] = [];
   const seen = new Set([name]);
-  const isDeep = run !== undefined && spec.depends_on !== undefined;
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
       if (ignoredDependencies.includes(edge.to)) continue;

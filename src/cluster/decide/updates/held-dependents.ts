@@ -1,11 +1,14 @@
+import { derived } from '../../../base/derived.ts';
+import type { Edge } from '../../../graph/graph.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { awaitsStart, type TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get } from '../../state/view.ts';
 import { patch } from '../draft.ts';
+import type { ProjectGraph } from '../facts.ts';
 import type { ServiceContext } from '../slots.ts';
 import { hasFailure } from '../update.ts';
-import { hasRun, verdictOfEdge, verdictOfHold } from '../verdict.ts';
+import { hasRun, updatesAwaitedBy, verdictOfEdge, verdictOfHold } from '../verdict.ts';
 import { isServedFormer, restartOf } from './restarts.ts';
 
 /**
@@ -21,7 +24,7 @@ export function holdDependents(
   const isAtomic = get(view, 'project', service.projectName)?.release?.state === 'open';
   const isFailing =
     service.update?.state === 'updating' && hasFailure(next) && next.update?.state !== 'updating';
-  return (project.graph.neededBy.get(service.name) ?? []).flatMap((edge) => {
+  return edgesTo(project, service.name, isFailing).flatMap((edge) => {
     const dependent = project.services.get(edge.from);
     if (dependent?.desired !== 'running' || !edge.isRequired) return [];
     if (dependent.failedDependency === service.name) {
@@ -50,6 +53,23 @@ export function holdDependents(
       : patch<'service'>(dependent, { failedDependency: service.name });
   });
 }
+
+/** The edges from the dependents of a service. An indirect one gets an edge if it waits for a failing update, or is held. */
+function edgesTo(project: ProjectGraph, to: string, isFailing: boolean): Edge[] {
+  const direct = project.graph.neededBy.get(to) ?? [];
+  const isWaiting = (one: ServiceObject): boolean =>
+    updatesAwaitedBy(project, one).some((edge) => edge.to === to && edge.isRequired);
+  const concerned = isFailing
+    ? [...project.services.values()].filter(isWaiting)
+    : heldBy(project).get(to);
+  const indirect = (concerned ?? []).filter((one) => direct.every((edge) => edge.from !== one.name));
+  const edge = { to, reason: 'depends_on', condition: 'service_started', isRequired: true } as const;
+  return [...direct, ...indirect.map((one) => ({ ...edge, from: one.name, isRestarted: false }))];
+}
+
+const heldBy = derived(({ services }: ProjectGraph) =>
+  Map.groupBy(services.values(), (one) => one.failedDependency),
+);
 
 function isNew(service: ServiceObject, task: TaskObject): boolean {
   return awaitsStart(task) && restartOf(service, task) === null;
