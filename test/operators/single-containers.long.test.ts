@@ -73,6 +73,15 @@ test('`up --exit-code-from` ignores the exits of containers that it replaces or 
   expect(await run('compose up --pull always --exit-code-from web')).toContain('exited with code 0');
 });
 
+test('`up --exit-code-from` fails if a failed migration has kept its service from running', async () => {
+  const { attempt, write, release } = await scene();
+  release(1, 'init', 'crashes');
+  release(1, 'tests', 'finishes');
+  const depends_on = { init: { condition: 'service_completed_successfully' } };
+  write({ init: { image: 'init' }, tests: { image: 'tests', depends_on } });
+  expect(await attempt('compose up --exit-code-from tests')).toMatch(/^failed/);
+});
+
 test("`service update --secret-add` finds a secret of the stack's file", async () => {
   const { run, write } = await published();
   files.set('/srv/a/token', 'x');

@@ -42,10 +42,10 @@ export async function runAttached(run: Attached): Promise<void> {
   const names = attachedServices(run);
   const containers = containersOf(run, names);
   const end = new AbortController();
-  const exits: { service: string; exitCode: number }[] = [];
+  const exits: Exit[] = [];
   const interrupted = Promise.withResolvers<void>();
   let interrupts = 0;
-  let firstToEnd: number | null = null;
+  let firstToEnd: Exit | null = null;
   let hasRun = false;
   let isDeployed = false;
   // Ctrl-C stops every service whose logs are shown.
@@ -92,7 +92,7 @@ export async function runAttached(run: Attached): Promise<void> {
         const isEnd =
           stopOn === 'exit' || service === exitCodeFrom || (stopOn === 'failure' && exitCode !== 0);
         if (!stops.isStopping() && isEnd) {
-          firstToEnd = exitCode;
+          firstToEnd = { service, exitCode };
           stops.stop(stopGraceMs, 'Aborting on container exit...');
         }
         if (!stops.isStopping() && areOnlyDependenciesLeft(run, exits)) end.abort();
@@ -125,17 +125,26 @@ export async function runAttached(run: Attached): Promise<void> {
   }
   // A cancelled CI job must not pass, whatever the exit codes of the stopped services are.
   if (interrupts > 0) throw new ExitWith(130);
-  if (exitCodeFrom !== null)
-    throw new ExitWith(exits.find((one) => one.service === exitCodeFrom)?.exitCode ?? 0);
+  const exitCode = exitCodeOf(exitCodeFrom, firstToEnd, exits);
+  if (exitCode !== 0) throw new ExitWith(exitCode);
+}
+
+type Exit = { readonly service: string; readonly exitCode: number };
+
+/** Errors: CLI_NO_CONTAINER if the exit of another service has kept that of `--exit-code-from` from running. */
+function exitCodeOf(from: string | null, firstToEnd: Exit | null, exits: readonly Exit[]): number {
   // The first exit code counts; the services that were stopped because of it have their own.
-  if (firstToEnd !== null && firstToEnd !== 0) throw new ExitWith(firstToEnd);
+  const exit = from === null ? firstToEnd : exits.find((one) => one.service === from);
+  if (exit != null || firstToEnd === null) return exit?.exitCode ?? 0;
+  throw new AppError({
+    code: 'CLI_NO_CONTAINER',
+    message: `service ${from} has not run, because ${firstToEnd.service} exited first (${firstToEnd.exitCode})`,
+    hint: `name the service, so that only its own exit ends the command: flotilla compose up --exit-code-from ${from} ${from}`,
+  });
 }
 
 /** `--attach-dependencies` only adds logs: the command still ends with the services that it names. */
-function areOnlyDependenciesLeft(
-  run: Attached,
-  exits: readonly { readonly service: string }[],
-): boolean {
+function areOnlyDependenciesLeft(run: Attached, exits: readonly Exit[]): boolean {
   const hasEnded = (name: string): boolean =>
     exits.filter((one) => one.service === name).length >= containersOf(run, [name]).length;
   return run.attach.withDependencies && run.services.length > 0 && run.services.every(hasEnded);

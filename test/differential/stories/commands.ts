@@ -2,7 +2,7 @@ import { pick, type Step } from '../steps.ts';
 import { chance, containerOf, type Drawing, servicesOf, someService } from './edits.ts';
 import { repository } from './registry.ts';
 import { stackDeploy, swarmCommand, words } from './swarm-commands.ts';
-import { checkoutOf, projectOf } from './workspace.ts';
+import { checkoutOf, isBroken, projectOf } from './workspace.ts';
 
 // The commands and flags are those of `docker compose --help`.
 
@@ -18,6 +18,11 @@ export function deployment(drawing: Drawing): Step {
     const until = pick(random, ['--exit-code-from tests', '--abort-on-container-exit']);
     return words('compose up', build, until, 'tests');
   }
+  const { init, tests } = model.services;
+  const isAwaited = tests?.depends_on?.init !== undefined && tests.depends_on.init.required !== false;
+  // After a failed migration, the tests never start, so there is no race.
+  if (isAwaited && isBroken(JSON.stringify(init ?? '')) && chance(random, 50))
+    return words('compose up', build, '--exit-code-from tests');
   const flags = chance(random, 50)
     ? ''
     : pick(random, [
