@@ -130,7 +130,9 @@ function* hostNetwork(now: () => Drawing, version: number): Generator<Step> {
   if (chance(random, 50)) yield* [published, 'compose up -d'];
   yield* [`unset ${name}.ports`, `set ${name}.network_mode host`, `set ${name}.environment.PORT 8084`];
   yield deployment(now());
-  yield* [`unset ${name}.network_mode`, `unset ${name}.environment.PORT`, published];
+  yield `unset ${name}.network_mode`;
+  if (chance(random, 70)) yield `set ${name}.ports ["8084:8084"]`;
+  else yield* [`unset ${name}.environment.PORT`, published];
   yield deployment(now());
 }
 

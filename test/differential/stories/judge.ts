@@ -167,12 +167,12 @@ function followsInterruption(
   );
 }
 
-/** Whether only one engine refuses a `service` command, after only one had refused the service's last definition. */
+/** Whether a `service` command edits two definitions, because only one engine has refused the last one. */
 function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
   const hasOtherExit = (one: Turn): boolean =>
     differencesOf(one).some(({ aspect }) => aspect === 'exit');
   const name = /^service .*?(\w+)(?:=\d)?$/.exec(turn.step)?.[1];
-  if (name === undefined || !hasOtherExit(turn)) return false;
+  if (name === undefined) return false;
   const isDeployed = (one: Turn): boolean => one.step.startsWith('stack deploy') && name !== 'solo';
   const since = former.findLastIndex(
     (one) => isDeployed(one) && one.docker.code === 0 && one.ours.code === 0,

@@ -174,6 +174,13 @@ export const ofDeployments: readonly Intended[] = [
         (step.includes('--publish-add') && docker.stderr.includes('duplicate published ports'))),
   },
   {
+    quote: "A running service that leaves the host's network only keeps its port as `8080:8080`.",
+    explains: (_, { ours, workspace }) =>
+      /NET_PORT_IN_USE: port 8084/.test(ours.stderr) &&
+      JSON.stringify(checkoutOf(workspace).model).includes('"8084:80"') &&
+      ours.before.containers.some((one) => one.pid !== 0 && one.networks.includes('host')),
+  },
+  {
     quote: 'The port is balanced over the healthy replicas.',
     explains: ({ service }, { docker, ours }) =>
       servicesIn(ours.after).some((one) => {
@@ -212,7 +219,8 @@ export const ofDeployments: readonly Intended[] = [
         state === 'created' ||
         before.containers.some((one) => one.id === id && one.startedAt === startedAt);
       const haveFailed = code !== 0 && turn.ours.code !== 0;
-      return isDeployment(turn) && haveFailed && containersOf(after, service).every(isUnreached);
+      const isStarting = isDeployment(turn) || verbOf(turn.step) === 'compose start';
+      return isStarting && haveFailed && containersOf(after, service).every(isUnreached);
     },
   },
   {
@@ -221,7 +229,11 @@ export const ofDeployments: readonly Intended[] = [
       const { before, after } = turn.ours;
       const hasRecovered = (name: string): boolean => {
         const needed = service.replace(/_.*/, `_${name}`);
-        return isBroken(JSON.stringify(containersOf(before, needed))) && serves(after, needed);
+        const former = containersOf(before, needed);
+        // It may itself have waited for the one that was broken.
+        const wasDown =
+          isBroken(JSON.stringify(former)) || former.some((one) => one.state === 'created');
+        return wasDown && serves(after, needed);
       };
       return (
         aspect === 'state' &&
