@@ -83,5 +83,5 @@ services:
   await compose(['attach', '--index', '2', 'web'], 'end\n');
   const waited = await waiting;
   expect([waited.code, waited.stdout.match(/exited with status code 4$/gm)?.length]).toEqual([4, 2]);
-  expect((await compose(['wait', 'web'])).stderr).toContain('CLI_NO_CONTAINER');
+  expect((await compose(['wait', 'web'])).code).toBe(4);
 });
