@@ -124,6 +124,7 @@ export type NodeNetwork = {
 export type Endpoint = {
   /** The container's id. */
   readonly id: string;
+  readonly projectName?: string | undefined;
   readonly attachments: readonly Attachment[];
   /** DNS servers for names that no network knows (`dns:`); []: the host's. */
   readonly dnsServers: readonly string[];
@@ -174,6 +175,7 @@ export type MacvlanLink = Pick<Attachment, 'interfaceName' | 'ip' | 'mac' | 'isD
  * member, even after it has left the list.
  */
 export type VirtualService = {
+  readonly projectName?: string | undefined;
   readonly networkId: string;
   readonly ip: string;
   readonly ip6: string | null;

@@ -44,6 +44,7 @@ export type CheckedNetwork = {
 
 export type CheckedEndpoint = {
   readonly id: string;
+  readonly projectName: string | undefined;
   readonly attachments: readonly CheckedAttachment[];
   readonly dnsServers: readonly Ip[];
   readonly links?: Endpoint['links'];
@@ -63,6 +64,7 @@ export type CheckedAttachment = {
 };
 
 export type CheckedService = {
+  readonly projectName: string | undefined;
   readonly network: CheckedNetwork;
   readonly ip: Ip;
   readonly ip6: Ip | null;
@@ -271,6 +273,7 @@ function checkEndpoint(
     throw badState(`${what} has two default routes`);
   return {
     id: endpoint.id,
+    projectName: endpoint.projectName,
     attachments,
     dnsServers: endpoint.dnsServers.map((one) => checkIp(one, what)),
     ...(endpoint.links === undefined ? {} : { links: endpoint.links }),
@@ -324,6 +327,7 @@ function checkService(
   );
   return {
     ...location,
+    projectName: service.projectName,
     names: service.names.map((one) => one.toLowerCase()),
     tasksName: service.tasksName.toLowerCase(),
     reverseName: service.reverseName,

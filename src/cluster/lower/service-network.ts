@@ -81,6 +81,7 @@ function lowerEndpoint(assigned: AssignedTask, context: NameContext): Endpoint {
   const links = (assigned.spec?.external_links ?? []).map((one) => one.toLowerCase().split(':'));
   return {
     id: assigned.task.containerId,
+    projectName: assigned.task.projectName,
     dnsServers: assigned.spec?.dns ?? [],
     ...(links.length === 0
       ? {}

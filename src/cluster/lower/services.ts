@@ -24,6 +24,7 @@ export function lowerAddresses(
     return [
       {
         ...address,
+        projectName: service.projectName,
         names: virtualNames(service, address.networkId),
         tasksName: `tasks.${service.name}`,
         reverseName: `${service.soleNames?.[0] ?? service.name}.${network.name}`,

@@ -273,11 +273,13 @@ const attachment: Shape<Attachment> = struct<Attachment>({
 });
 const endpoint: Shape<Endpoint> = struct<Endpoint>({
   id: text,
+  projectName: optional(text),
   attachments: listOf(attachment),
   dnsServers: listOf(text),
   links: optional(mapOf(text)),
 });
 const service: Shape<VirtualService> = struct<VirtualService>({
+  projectName: optional(text),
   networkId: text,
   ip: text,
   ip6: nullable(text),

@@ -22,6 +22,7 @@ export type NameTable = {
 
 export type DnsClient = {
   readonly endpointId: string;
+  readonly projectName: string | undefined;
   /** Its own IPv4 addresses. */
   readonly addresses: ReadonlySet<string>;
   /** In the order of its interfaces. */
@@ -52,6 +53,8 @@ type Holder = {
   readonly tasksName?: string;
   /** The tasks of a service with one container. Another application's service can have the same `tasksName`. */
   readonly callers?: CheckedService['callers'];
+  /** The application of a service that refuses connections, because none of its containers runs. */
+  readonly stoppedIn?: string | undefined;
 };
 
 /**
@@ -146,6 +149,9 @@ function changeNames(
     ip6: one.ip6,
     isInRotation: isService ? one.members.length > 0 : one.isInRotation,
     ...(isService ? { tasksName: one.tasksName, callers: one.callers } : {}),
+    ...(isService && one.members.length === 0 && one.whenEmpty === 'refuse'
+      ? { stoppedIn: one.projectName }
+      : {}),
   };
   for (const name of new Set(one.names)) {
     const holders = index.holders.get(name) ?? [];
@@ -193,6 +199,7 @@ function clientsOf(
   for (const endpoint of endpoints) {
     const client: DnsClient = {
       endpointId: endpoint.id,
+      projectName: endpoint.projectName,
       addresses: new Set(endpoint.attachments.map((one) => formatIp(one.ip))),
       networks: endpoint.attachments.flatMap((one) => index.get(one.network.id) ?? []),
       dnsServers: endpoint.dnsServers,
@@ -208,7 +215,8 @@ function clientsOf(
 /**
  * Resolves a name for a client: on the first of its networks that knows it, as in Docker; `name.network` only
  * asks that network. If all containers with the name are out of rotation, it resolves to all of them: an
- * unhealthy server is better than none.
+ * unhealthy server is better than none. Another application's stopped service comes last. The client's own keeps its
+ * place, so that the client doesn't write to another application's database in the meantime.
  *
  * If a container looks up its own service, it gets the containers instead of the virtual address, with itself
  * first: some programs listen on the address of their own name (Kafka, ZooKeeper, Hadoop) and use it to find
@@ -220,6 +228,7 @@ export function lookUpName(client: DnsClient, name: string): Lookup {
   const { links = {} } = client;
   const asked = name.toLowerCase();
   const key = (Object.hasOwn(links, asked) ? links[asked] : undefined) ?? asked;
+  let stopped: Lookup | undefined;
   for (const { network, holders, sources } of client.networks) {
     const suffix = `.${network.name.toLowerCase()}`;
     const held =
@@ -244,13 +253,16 @@ export function lookUpName(client: DnsClient, name: string): Lookup {
     const others = found.filter((one) => !isOwn(one));
     const taking = others.filter((one) => one.isInRotation);
     const own = found.filter(isOwn);
-    return {
+    const answer: Lookup = {
       kind: 'addresses',
       own: own.flatMap(bothFamilies),
       ips: (taking.length + own.length > 0 ? taking : others).flatMap(bothFamilies),
     };
+    if (held.some(({ stoppedIn }) => stoppedIn === undefined || stoppedIn === client.projectName))
+      return answer;
+    stopped ??= answer;
   }
-  return { kind: 'elsewhere' };
+  return stopped ?? { kind: 'elsewhere' };
 }
 
 function bothFamilies(one: Holder): Ip[] {
