@@ -27,8 +27,7 @@ export async function down(
   const project = await removedProjectOf(context, read, { withVolumes: withVolumes && isWhole });
   // An error in the files could hide that a volume is external.
   const isUnsure = withVolumes && project.resources === null && project.serviceNames !== null;
-  if (isUnsure)
-    await context.err.write('warning: named volumes stay, because the compose file has errors\n');
+  if (isUnsure) await context.err.write('warning: named volumes stay, because the project has errors\n');
   const client = await context.daemon();
   if (client.machine !== undefined && options['volumes'] === true && flags.dryRun !== true) {
     const { confirmMachine } = await import('../remote/forgotten-context.ts');

@@ -1,3 +1,4 @@
+import { relative } from 'node:path';
 import { listContainers } from '../../api/containers.ts';
 import { readOverride } from '../../api/revisions.ts';
 import { listServices } from '../../api/services.ts';
@@ -166,18 +167,28 @@ function mayHideName({ found, reader }: FoundFiles): boolean {
   );
 }
 
-async function namesIn(context: CliContext, { names, reader }: NamedFiles): Promise<ProjectName> {
+async function namesIn(context: CliContext, files: NamedFiles): Promise<ProjectName> {
+  const { names, reader } = files;
   if (names.kind === 'failed') return refuse(context, invalidProject(names.diagnostics, reader));
   const warning: Diagnostic = {
     severity: 'warning',
     code: 'CLI_INVALID_PROJECT',
-    message: `the compose file has errors; continuing with project ${names.projectName}`,
+    message: `${faultIn(files, context.cwd)}; continuing with project ${names.projectName}`,
     hint: 'run flotilla compose config to see them',
     line: 0,
     column: 0,
   };
   if (names.hasErrors) await warn(context, { diagnostics: [warning], sources: {} });
   return { ...names, name: names.projectName };
+}
+
+function faultIn({ found, reader }: FoundFiles, cwd: string): string {
+  const missing = found.input.files.find((one) => reader.provided.get(one)?.kind === 'missing');
+  if (missing !== undefined) return `${relative(cwd, missing)} does not exist`;
+  const envFile = found.diagnostics.find((one) => one.severity === 'error')?.file;
+  return envFile === undefined
+    ? 'the compose file has errors'
+    : `${relative(cwd, envFile)} has an error`;
 }
 
 /** For commands that change containers: without names, they leave the services of inactive profiles alone. */
