@@ -6,6 +6,8 @@ import { pipesOf } from './process-tree.ts';
 import { type Child, startChild } from './spawn.ts';
 
 const closeOnExec = 0o2000000;
+/** The most that a pipe holds, with Linux's default for `fs.pipe-max-size`. */
+const pipeBytesMax = 1024 * 1024;
 
 /**
  * Starts a child process with real pipes. NOTE: Node's own are sockets, and opening `/dev/stdout` or
@@ -61,7 +63,10 @@ export function startChildOnFiles(
   }
 }
 
-/** Waits until the streams have ended, or have gone for `ms` without a pause. So a slow reader loses no output. */
+/**
+ * Waits until the streams have ended, or have gone for `ms` without a pause. So a slow reader loses no output of the
+ * child. A pause only counts while some of that can be left, because other processes may write for ever.
+ */
 async function readOrIdle(
   streams: readonly Socket[],
   areRead: Promise<unknown>,
@@ -69,10 +74,12 @@ async function readOrIdle(
 ): Promise<void> {
   const read = new AbortController();
   void areRead.then(() => read.abort());
+  const ends = new Map(streams.map((one) => [one, one.bytesRead + pipeBytesMax]));
+  const isBehind = (one: Socket): boolean => one.bytesRead - one.readableLength < (ends.get(one) ?? 0);
   let wasPaused: boolean;
-  for (const stream of streams) stream.on('pause', () => (wasPaused = true));
+  for (const stream of streams) stream.on('pause', () => (wasPaused ||= isBehind(stream)));
   do {
-    wasPaused = streams.some((one) => one.isPaused());
+    wasPaused = streams.some((one) => one.isPaused() && isBehind(one));
     await setTimeout(ms, undefined, { signal: read.signal }).catch(() => undefined);
     // After a stall, timers run before the pipes are looked at.
     await setImmediate();
