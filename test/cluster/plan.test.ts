@@ -121,6 +121,23 @@ describe('the plan of a change', () => {
     ]);
   });
 
+  const port = { target: 80, published: '80', protocol: 'tcp' };
+
+  test.for<[string, Partial<Service>]>([
+    ["the host's network", { network_mode: 'host', networks: {} }],
+    ['an address', { ports: [{ ...port, host_ip: '127.0.0.1', mode: 'ingress' }] }],
+  ])('says that a service stops first if it gives up %s', ([, former]) => {
+    const { services, steps } = planned(
+      deployed({ web: service({ image: 'web:1', ...check, ...former }) }),
+      deployment({ web: service({ image: 'web:2', ...check, ports: [{ ...port, mode: 'ingress' }] }) }),
+    );
+    expect(steps.map((one) => one.action)).toEqual(['stop', 'remove', 'create', 'start']);
+    expect(services[0]?.order).toEqual({
+      order: 'stop-first',
+      reason: 'the new container needs a port of the old one',
+    });
+  });
+
   test.for(['0', 'z'])('renames a new container once the other one is removed; IDs %s…', (ids) => {
     const { steps } = planned(
       deployed(before),

@@ -21,13 +21,11 @@ import { isWaitedFor, startsOf } from './run-once.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
 import { isPaused, presentUpdate } from './update.ts';
-import { portsFromHostNetwork } from '../../model/services/service-kinds.ts';
-import { asVersionOf } from './versions.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { get } from '../state/view.ts';
 import { inheritedHostname } from './locations/hostnames.ts';
-import { portHoldersAwaitedBy } from './updates/passing-ports.ts';
+import { needsPortOf } from './updates/passing-ports.ts';
 import { isReady } from './updates/readiness.ts';
 
 /**
@@ -165,14 +163,7 @@ function orderFor(
   slot: FilledSlot,
   successor: TaskObject,
 ): UpdateOrder {
-  if (portHoldersAwaitedBy(view, service, successor).some((one) => slot.tasks.includes(one)))
-    return 'stop-first';
-  if (
-    slot.outdated.some(
-      (task) => portsFromHostNetwork(asVersionOf(service, task).spec, service.spec).length > 0,
-    )
-  )
-    return 'stop-first';
+  if (needsPortOf(view, service, { successor, others: slot.tasks })) return 'stop-first';
   if (
     slot.isMoving &&
     slot.outdated.some((task) => isRebalanced(view, task) && task.nodeId !== successor.nodeId)

@@ -17,6 +17,7 @@ import { mountRowsOf } from './locations/mount-rows.ts';
 import type { SimulatedCommit } from './simulate.ts';
 import { updateOrderOf } from './update-config.ts';
 import { updatePolicyOf } from '../../model/services/update-policy.ts';
+import { needsPortOf } from './updates/passing-ports.ts';
 import { failureOutlook } from './updates/update-text.ts';
 import { presentVersion, versionOf } from './versions.ts';
 import { deferredSlots } from './members/deferred-slots.ts';
@@ -40,7 +41,8 @@ export function planOf(
   const runs = new Set([...before.services.values()].filter(isJobRun).map((one) => one.name));
   const names = [...new Set([...after.order, ...before.order])].filter((name) => !runs.has(name));
   const reader = { secrets: secretValuesOf(end, projectName) };
-  const services = names.map((name) => planService({ before, after, name, reader }));
+  const decided = commits[0]?.view ?? base;
+  const services = names.map((name) => planService({ before, decided, after, name, reader }));
   const places = new Map(names.map((name, index) => [name, index]));
   const jobs = planJobs(base, end, projectName);
   const mounts = mountRowsOf(end, projectName);
@@ -112,6 +114,8 @@ function hasContainer(task: TaskObject | null): boolean {
 
 type Context = {
   readonly before: ProjectGraph;
+  /** The new definitions, beside the old containers. */
+  readonly decided: View;
   readonly after: ProjectGraph;
   readonly name: string;
   readonly reader: Reader;
@@ -149,9 +153,9 @@ function planService(context: Context): PlannedService {
   const replaced = pairs.find(({ from, to }) => actionOf(from, to) === 'recreate');
   const isServing = replaced?.from !== undefined && isAlive(replaced.from);
   const order =
-    service === undefined || !isServing
+    service === undefined || replaced?.from === undefined || !isServing
       ? null
-      : updateOrderOf(after, service, replaced.to?.status.image, false);
+      : orderOf(context, service, { from: replaced.from, to: replaced.to });
   const data = service === undefined || containers.length === 0 ? [] : dataPlaces(before.view, service);
   const { message = '', hint = null } = stuck?.status.error ?? {};
   return {
@@ -172,6 +176,16 @@ function planService(context: Context): PlannedService {
     ...(data.length === 0 ? {} : { data }),
     ...(stuck === undefined ? {} : { obstacle: hint === null ? message : `${message}: ${hint}` }),
   };
+}
+
+function orderOf(
+  { decided, after }: Context,
+  service: ServiceObject,
+  { from, to }: { readonly from: TaskObject; readonly to: TaskObject | undefined },
+): PlannedService['order'] {
+  return to !== undefined && needsPortOf(decided, service, { successor: to, others: [from] })
+    ? { order: 'stop-first', reason: 'the new container needs a port of the old one' }
+    : updateOrderOf(after, service, to?.status.image, false);
 }
 
 function canaryPlanOf({ spec, update }: ServiceObject): Pick<PlannedService, 'canary'> {

@@ -1,6 +1,7 @@
 import { derived } from '../../../base/derived.ts';
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
+import { portsFromHostNetwork } from '../../../model/services/service-kinds.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import { perProject } from '../../state/per-project.ts';
 import { get, servicesOfProject, type View } from '../../state/view.ts';
@@ -8,7 +9,7 @@ import { fixedPort } from '../allocate-ports.ts';
 import { isAtRest, isCurrent, isLeaving, sortedTasksInReach } from '../facts.ts';
 import { clashes } from '../port-book.ts';
 import { isPaused } from '../update.ts';
-import { knownVersions } from '../versions.ts';
+import { asVersionOf, knownVersions } from '../versions.ts';
 
 /*
  * A port passes to another service, or to another address, when the compose file moves it. The new container gets a
@@ -37,6 +38,20 @@ export function portHoldersAwaitedBy(
       );
     return ports.some(isInTheWay) ? holder : [];
   });
+}
+
+/** Whether a new container needs a port of another one in its slot, which therefore stops first. */
+export function needsPortOf(
+  view: View,
+  service: ServiceObject,
+  { successor, others }: { readonly successor: TaskObject; readonly others: readonly TaskObject[] },
+): boolean {
+  const holders = portHoldersAwaitedBy(view, service, successor);
+  return others.some(
+    (old) =>
+      holders.some((one) => one.id === old.id) ||
+      (!isLeaving(old) && portsFromHostNetwork(asVersionOf(service, old).spec, service.spec).length > 0),
+  );
 }
 
 /** Whether this task needs a port on which another service still serves. That service's update may yet fail. */
