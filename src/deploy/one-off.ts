@@ -7,6 +7,7 @@ import { AppError, isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
 import { type Deployment, type DeploymentOptions, plainDeploymentOptions } from '../model/deployment.ts';
 import type { Project, Service, ServiceNetwork, Volume } from '../model/project.ts';
+import { capabilitiesWith } from '../model/services/capability-flags.ts';
 import { scopedName } from '../model/services/names.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { Reporting } from './events.ts';
@@ -156,7 +157,7 @@ function overridden(
     ...placed
   } = deploy ?? { resources: {}, placement: {} };
   // What the caller asks for takes precedence over the file.
-  const { volumes = [], cap_add: granted = [], cap_drop: dropped = [] } = added;
+  const { volumes = [] } = added;
   const targets = volumes.map((one) => one.target);
   // A path on the command line is no data of the application.
   const own = volumes.map((one) =>
@@ -174,8 +175,7 @@ function overridden(
     labels: { ...service.labels, ...added.labels },
     ports: [...(options.hasServicePorts === true ? ports : []), ...(added.ports ?? [])],
     volumes: [...(service.volumes ?? []).filter((one) => !targets.includes(one.target)), ...own],
-    cap_add: [...(service.cap_add ?? []), ...granted].filter((one) => !dropped.includes(one)),
-    cap_drop: [...(service.cap_drop ?? []).filter((one) => !granted.includes(one)), ...dropped],
+    ...capabilitiesWith(service, added),
     ...(options.deployment?.noDeps === true ? { depends_on: {} } : {}),
   };
 }

@@ -145,3 +145,13 @@ test('--cap-add takes a drop back, and another log driver has none of the former
   const after = read(before, true, '--cap-add CHOWN --log-driver syslog'.split(' '));
   expect([after.cap_drop, after.logging]).toEqual([[], { driver: 'syslog' }]);
 });
+
+test('--cap-drop takes back a capability that was added after all were dropped', () => {
+  const before = read(bare, false, '--cap-drop ALL --cap-add CHOWN --cap-add KILL'.split(' '));
+  const after = read(before, true, ['--cap-drop', 'cap_chown']);
+  expect([after.cap_add, after.cap_drop]).toEqual([['KILL'], ['ALL', 'cap_chown']]);
+});
+
+test('a flag for one list of capabilities does not create the other', () => {
+  expect(read(bare, true, ['--cap-add', 'KILL'])).toEqual({ ...bare, cap_add: ['KILL'] });
+});

@@ -391,7 +391,7 @@ test("a one-off container's mounts and capabilities take precedence over those o
     image: 'a',
     volumes: ['/a:/data', '/b:/b'],
     cap_add: ['SYS_ADMIN'],
-    cap_drop: ['CHOWN'],
+    cap_drop: ['cap_chown'],
   };
   const volumes = [{ type: 'bind', source: '/other', target: '/data' }];
   const added = { volumes, cap_add: ['CHOWN'], cap_drop: ['SYS_ADMIN'] };

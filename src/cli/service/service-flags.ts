@@ -8,7 +8,7 @@ import { readPairs } from '../read-pairs.ts';
 import { declareRefused, type RefusedFlags } from '../refuse-flags.ts';
 import { listFlags } from './list-flags.ts';
 import { singleFlags, switchFlags } from './single-flags.ts';
-import { capabilityOf } from '../../model/services/names.ts';
+import { capabilitiesWith } from '../../model/services/capability-flags.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -89,17 +89,11 @@ export function withFlags(
     next = { ...next, ...Object.fromEntries(left.filter(([key]) => key in next)) };
     if (added.length > 0) next = { ...next, ...add(added, next, context) };
   }
-  const [capAdd, capDrop] = [textList(options['capAdd']), textList(options['capDrop'])];
+  const [cap_add, cap_drop] = [textList(options['capAdd']), textList(options['capDrop'])];
   const logOptions = textList(options['logOpt']);
-  // A dropped capability would win over an added one, so `--cap-add` removes the drop.
-  const stillDropped = next.cap_drop?.filter(
-    (one) => !capAdd.map(capabilityOf).includes(capabilityOf(one)),
-  );
-  if (stillDropped !== undefined) next = { ...next, cap_drop: stillDropped };
   return {
     ...next,
-    ...(capAdd.length === 0 ? {} : { cap_add: [...new Set([...(next.cap_add ?? []), ...capAdd])] }),
-    ...(capDrop.length === 0 ? {} : { cap_drop: [...new Set([...(next.cap_drop ?? []), ...capDrop])] }),
+    ...capabilitiesWith(next, { cap_add, cap_drop }),
     ...(logOptions.length === 0
       ? {}
       : {
