@@ -51,6 +51,7 @@ const sharedFlags = [
   '--oom-score-adj 100',
   '--cap-add NET_ADMIN',
   '--cap-drop CHOWN',
+  '--cap-drop ALL --cap-add CHOWN',
   '--no-healthcheck',
   '--health-cmd true --health-interval 2s',
   '--endpoint-mode dnsrr',
