@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decideDown } from '../../src/cluster/decide/commands.ts';
-import { neededImages, revisionsMax } from '../../src/cluster/decide/revisions.ts';
+import { neededImages } from '../../src/cluster/decide/revisions.ts';
+import { revisionsMax } from '../../src/cluster/decide/revisions/forget-revisions.ts';
 import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formerCode } from '../../src/cluster/decide/revisions/code-rollback.ts';
+import { formerCode } from '../../src/cluster/decide/revisions/former-code.ts';
 import { revisionsOfProject } from '../../src/cluster/state/view.ts';
 import { fileOf, web, worldAfter } from './harms-rig.ts';
 

@@ -71,6 +71,48 @@ describe('a rollback', () => {
     ).not.toContain('KEY');
   });
 
+  test('reaches the former code after more changes of the settings than the history holds', async () => {
+    const { up, run, state, queries } = await shop();
+    await run('env set app KEY=0');
+    for (const CODE of ['1', '2']) await up({ web: web({ CODE, KEY: '$KEY' }) });
+    for (let key = 1; key <= 11; key += 1) {
+      await run(`env set app KEY=${key}`);
+      await run('env apply app');
+    }
+    const numbers = summarizeRevisions(queries().view(), 'app').map((one) => one.number);
+    expect(numbers).toEqual([13, 12, 11, 10, 9, 8, 7, 6, 5, 1]);
+    await run('rollback -p app');
+    expect(state()).toEqual({ web: { CODE: '1', KEY: '11' } });
+  });
+
+  test.for(['--atomic', '-d --wait'])(
+    'reaches the code that worked after eleven failures of `up %s`, a correction and a new setting',
+    async (flags) => {
+      const { up, run, state } = await shop();
+      await run('env set app KEY=old');
+      await up({ web: web({ CODE: 'first', KEY: '$KEY' }) });
+      for (let attempt = 1; attempt <= 11; attempt += 1) {
+        const broken = { image: 'broken:latest', environment: { CODE: `${attempt}` } };
+        expect(await up({ web: broken }, flags)).not.toMatch(/^ok/);
+      }
+      await up({ web: web({ CODE: 'corrected', KEY: '$KEY' }) });
+      await run('env set app KEY=new');
+      await run('env apply app');
+      await run('rollback -p app');
+      expect(state()).toEqual({ web: { CODE: 'first', KEY: 'new' } });
+    },
+  );
+
+  test('can go back further than the running code after eleven failed deployments', async () => {
+    const { up, run, state } = await shop();
+    for (const CODE of ['1', '2']) await up({ web: web({ CODE }) });
+    for (let attempt = 1; attempt <= 11; attempt += 1)
+      await up({ web: { image: 'broken:latest', environment: { CODE: `bad ${attempt}` } } });
+    expect(state()).toEqual({ web: { CODE: '2' } });
+    await run('rollback -p app 1');
+    expect(state()).toEqual({ web: { CODE: '1' } });
+  });
+
   test('a new variable that comes with new code counts as a setting, if the former code reads .env', async () => {
     const { up, run } = await shop();
     await run('env set app A=1');

@@ -13,7 +13,7 @@ import { isLeaving } from './facts.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { unmetConstraint } from './schedule/filters.ts';
 import { versionsOf } from './revisions.ts';
-import { formerCode } from './revisions/code-rollback.ts';
+import { formerCode } from './revisions/former-code.ts';
 
 /** The image of a service that could move to another node, but whose containers are all on one. */
 export type LoneImage = {

@@ -16,7 +16,7 @@ import {
 import { remove } from './draft.ts';
 import { isLost } from './facts.ts';
 import { servicesUsing } from './users.ts';
-import { forgetRevisions } from './revisions.ts';
+import { forgetRevisions } from './revisions/forget-revisions.ts';
 import { keepHistory } from './task-history.ts';
 import { forgetVersions, knownVersions } from './versions.ts';
 import { activeTasks, noneResting, type Resting } from './updates/resting.ts';

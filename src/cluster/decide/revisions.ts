@@ -25,21 +25,17 @@ import {
 } from '../state/view.ts';
 import { withoutLogins } from '../lower/logins.ts';
 import { withoutSeeds, withPathsOf } from '../lower/project-files.ts';
-import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
+import { patch, put, unstored, type IdGenerator } from './draft.ts';
 import { stableText } from './stable-text.ts';
 import type { KeptSource } from '../../model/revisions/revision-source.ts';
 import { recordOf } from '../state/records.ts';
 import {
   checkSourceSize,
   filesEditedSince,
-  forgetSources,
   keepSource,
   keepTypedFiles,
 } from './revisions/kept-source.ts';
 import { isCrashing } from '../../model/problems/crashing.ts';
-
-/** The number of revisions that are kept for each application. */
-export const revisionsMax = 10;
 
 type Content = Pick<RevisionObject, 'workingDir' | 'configFiles' | 'services' | 'networks' | 'volumes'>;
 
@@ -324,41 +320,6 @@ export function isSameContent(a: Content, b: Content): boolean {
   const text = ({ services, networks, volumes }: Content): string =>
     stableText([services, networks, volumes]);
   return text(a) === text(b);
-}
-
-/**
- * Removes the revisions that can't be restored any more: old ones, and all of an application that is being
- * removed.
- */
-export function forgetRevisions(view: View, projectName: string): Change[] {
-  const revisions = revisionsOfProject(view, projectName);
-  const definitions = definitionsOfProject(view, projectName);
-  const project = get(view, 'project', projectName);
-  const isLeaving = project === undefined || project.desired === 'removed';
-  // However many deployments fail in a row, the revision that they return to stays.
-  const [newer, older] = [revisions.slice(0, revisionsMax - 1), revisions.slice(revisionsMax - 1)];
-  const isUnproven = (one: RevisionObject): boolean =>
-    hasFailed(one) || one.deployment?.result === 'failed' || one === newer[0];
-  const last = newer.every(isUnproven)
-    ? (older.find((one) => one.id === project?.release?.previousId) ??
-      older.find((one) => !isUnproven(one)))
-    : undefined;
-  const kept = isLeaving ? [] : [...newer, ...(last ? [last] : older.slice(0, 1))];
-  const used = new Set(
-    kept.flatMap((one) => Object.values(one.services).map(({ definitionId }) => definitionId)),
-  );
-  return [
-    ...revisions.filter((one) => !kept.includes(one)),
-    ...definitions.filter((one) => !used.has(one.id)),
-  ]
-    .map(remove)
-    .concat(
-      forgetSources(
-        view,
-        projectName,
-        kept.map((one) => one.kept),
-      ),
-    );
 }
 
 /** The revision that is deployed now; null if none matches, for example after a partial deployment. */

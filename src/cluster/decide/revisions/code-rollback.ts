@@ -2,13 +2,11 @@ import { AppError } from '../../../base/app-error.ts';
 import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
-import type { DeploymentRecord } from '../../../model/revisions/deployment-record.ts';
 import { builtImageId, builtImageKey } from '../../../model/services/borrowed.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
-import { hasFailed, presentRevision, versionsOf } from '../revisions.ts';
+import { presentRevision, versionsOf } from '../revisions.ts';
 import { chosenRevision, skippedOneOffs } from '../rollback.ts';
-import { differenceOf } from './code-and-settings.ts';
-import { resultOf } from './deployment-result.ts';
+import { formerCode } from './former-code.ts';
 import { badVersionWarnings } from '../harms/former-settings.ts';
 import { filesAfterMove } from './rollback-files.ts';
 
@@ -61,32 +59,6 @@ export function rollbackTarget(view: View, projectName: string, number: number |
     number: target.number,
     warnings: isRunning ? [alreadyRunning(view, target)] : badVersionWarnings(view, target),
   };
-}
-
-/** The last revision before this one that has worked, that nothing has undone, and that has other code. */
-export function formerCode(view: View, after: RevisionObject): RevisionObject | undefined {
-  return notUndone(revisionsOfProject(view, after.projectName)).find(
-    (before) =>
-      before.number < after.number &&
-      !hasFailed(before) &&
-      resultOf(before) !== 'failed' &&
-      differenceOf(view, { before, after }).hasOtherCode,
-  );
-}
-
-/** Leaves out the revisions that a rollback or a restore has undone. In and out: the newest first. */
-function notUndone(revisions: readonly RevisionObject[]): RevisionObject[] {
-  const later: DeploymentRecord[] = [];
-  return revisions.filter((revision) => {
-    const { number, createdMs, deployment: record } = revision;
-    const undoing = later.filter(
-      ({ restores = Infinity, savedMs = Infinity }) => restores < number || savedMs < createdMs,
-    );
-    // A restore stops counting once it is undone. A rollback stops counting once a restore has undone it.
-    const isVoid = undoing.some((one) => (one.savedMs ?? record?.savedMs) !== undefined);
-    if (record !== undefined && !hasFailed(revision) && !isVoid) later.push(record);
-    return undoing.length === 0;
-  });
 }
 
 function alreadyRunning(view: View, running: RevisionObject): RollbackTarget['warnings'][number] {
