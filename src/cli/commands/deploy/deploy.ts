@@ -31,6 +31,7 @@ import { note } from '../../remote/announce.ts';
 import { acceptIncluded, checkIncluded, includedPaths } from './included-paths.ts';
 import { runInputsOf } from './run-inputs.ts';
 import { findLeftOut } from './left-out.ts';
+import { siblingWarnings, whereOptionsHold } from './monorepo.ts';
 import { showLastLines } from '../../application/last-lines.ts';
 
 /** Variables, the permits of the files and those of a build may each be missing in turn. */
@@ -75,7 +76,9 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   };
   const named = listed('file');
   const isGenerating = isNoFile(named, (one) => pathExistsSync(resolve(context.cwd, one)));
-  const checkout = await targetOf(context, options, isGenerating ? [] : named);
+  const target = await targetOf(context, options, isGenerating ? [] : named);
+  const checkout =
+    (named ?? given.options?.dir) === undefined ? await whereOptionsHold(context, target) : target;
   const { name: project, directory } = checkout;
   const files = isGenerating
     ? named
@@ -117,7 +120,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
   for (const text of upload.warnings) await context.err.write(`warning: ${plainLine(text)}\n`);
   const order = { upload, code, inputs: given.inputs };
   const { warnings, ignoredMounts } = await findLeftOut(context, checkout, order);
-  for (const text of warnings)
+  for (const text of [...(await siblingWarnings(context, checkout, code)), ...warnings])
     await context.err.write(`warning: ${plainLine(forShell(context, text))}\n`);
   const envFiles = textList(options['envFile']);
   if (options['dryRun'] === true)
@@ -131,7 +134,7 @@ async function deploy(parsed: Parsed, context: CliContext): Promise<void> {
     logins,
     ...(ignoredMounts.length > 0 && { ignoredMounts }),
   };
-  const end = await runUntilDeployed(context, checkout, {
+  const end = await runUntilDeployed(context, target, {
     upload,
     settings,
     isGranted: options['grant'] === true,
