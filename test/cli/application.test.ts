@@ -236,6 +236,25 @@ describe('a linked checkout', () => {
     expect(seen.text.includes(`add --application ${name}`)).toBe(isWarned);
   });
 
+  test.for([
+    ['ls', 0],
+    ['list', 0],
+    ['rm --storage offsite', 0],
+    ['ls -p store', 1],
+    ['nightly', 1],
+  ] as const)('`backup schedule %s` creates %i schedules', async ([line, count]) => {
+    const { seen, context } = (await linked()).open();
+    const plans = [];
+    const call = async (operation, { body }) => {
+      if (body?.plan !== undefined) plans.push(body.plan);
+      return operation === listProjects ? [{ name: 'store' }] : [];
+    };
+    const words = ['backup', 'schedule', ...line.split(' ')];
+    const code = await runIn({ ...context, daemon: async () => ({ call }) }, words);
+    expect([plans.length, code], seen.text).toEqual([count, count === 0 ? 3 : 0]);
+    expect(seen.text.includes('flotilla backup ls')).toBe(count === 0);
+  });
+
   test('keeps its link after a deployment elsewhere', async () => {
     const { home, open, run } = await linked();
     const { context } = open({ more: { DOCKER_HOST: 'ssh://other' } });

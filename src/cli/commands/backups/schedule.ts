@@ -29,6 +29,9 @@ type Source = BackupPlan['source'];
 
 const subjectFlags = ['application', 'volume', 'store-snapshot', 'store'] as const;
 
+/** Other commands have these as subcommands, so they are hardly meant as names. */
+const verbs: readonly string[] = ['ls', 'list', 'rm', 'remove', 'inspect', 'show', 'status', 'help'];
+
 const nightly = '0 3 * * *';
 
 export const scheduleCommand: Definition = defineCommand('backup schedule', runSchedule, (command) =>
@@ -149,6 +152,11 @@ async function ofDirectory(context: CliContext, schedule: string): Promise<Parse
   const application = await applicationOf(context, {});
   const all = await (await context.daemon()).call(listProjects, {});
   if (!all.some((one) => one.name === application)) return {};
+  if (schedule !== application && verbs.includes(schedule))
+    throw usage(
+      `there is no command \`backup schedule ${schedule}\``,
+      `to list the schedules: flotilla backup ls; to create one with that name, add --application ${application}`,
+    );
   await checkPart(context);
   if (schedule !== application && all.some((one) => one.name === schedule))
     await context.err.write(
