@@ -9,7 +9,7 @@ import {
 } from '../../engine/volume/local-volumes.ts';
 import type { Controller } from '../../manager/runner.ts';
 import { copyLabels, isOldCopy, keptUntilMs } from '../../model/data/data-hold.ts';
-import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
+import type { ServiceObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import { anonymousVolumesOf } from '../data-steps/cluster-volumes.ts';
@@ -92,12 +92,10 @@ async function targetFor(
     const heirs = heirsOf(context, { projectName, service: key, kept });
     const heir = heirs.find((one) => sourceAt(one, path) !== undefined);
     if (heir !== undefined) {
-      // A renamed service is only a guess, and a named volume can't take the files of several containers.
-      const isSure = heir.name === key && number === '1';
-      const successor = isSure ? ownVolumeAt(context.queries.view(), heir, path) : null;
-      if (successor !== null) return { name: successor.name };
+      const successor = successorAt(context.queries.view(), heir, { path, formerName: key, number });
+      if ('name' in successor) return successor;
       throw backupFailure(
-        `${kept} has the files of ${path}, which is no longer an anonymous volume in ${heir.name}`,
+        `${kept} has the files of ${path}, which is no longer an anonymous volume in ${heir.name}; ${successor.reason}`,
         hintToRead(kept),
       );
     }
@@ -144,15 +142,25 @@ function sourceAt({ spec }: ServiceObject, target: string): Mount | undefined {
   return spec.volumes?.find((one) => one.target === target && (one.type !== 'volume' || one.source));
 }
 
-/** Finds the application's volume that the service mounts whole at this target, unless another service writes to it. */
-function ownVolumeAt(view: View, service: ServiceObject, target: string): VolumeObject | null {
-  const { type, source = '', volume: options } = sourceAt(service, target) ?? {};
+/** Finds the named volume that takes the files of a container's former anonymous one, or says why none does. */
+function successorAt(
+  view: View,
+  service: ServiceObject,
+  { path, formerName, number }: { path: string; formerName: string; number: string | undefined },
+): { readonly name: string } | { readonly reason: string } {
+  const { type, source = '', volume: options } = sourceAt(service, path) ?? {};
   const volume = get(view, 'volume', service.refs.volumes[source] ?? '');
-  if (type !== 'volume' || options?.subpath || volume?.projectName !== service.projectName) return null;
+  if (type !== 'volume' || options?.subpath || volume?.projectName !== service.projectName)
+    return { reason: 'its mount there is not a whole volume of the application' };
+  const { id, name } = volume;
+  // A renamed service is only a guess, and a named volume can't take the files of several containers.
+  if (service.name !== formerName)
+    return { reason: `${name} only takes them if the service is called ${formerName} again` };
+  if (number !== '1') return { reason: `${name} only takes the files of the first container` };
   const writes = ({ spec, refs }: ServiceObject): boolean =>
-    (spec.volumes ?? []).some((one) => refs.volumes[one.source ?? ''] === volume.id && !one.read_only);
-  const others = servicesUsing(view, 'volumes', volume.id).filter((one) => one.id !== service.id);
-  return others.some(writes) ? null : volume;
+    (spec.volumes ?? []).some((one) => refs.volumes[one.source ?? ''] === id && !one.read_only);
+  const other = servicesUsing(view, 'volumes', id).find((one) => one.id !== service.id && writes(one));
+  return other === undefined ? { name } : { reason: `${other.name} writes to ${name}, too` };
 }
 
 function hintToRead(kept: string): string {

@@ -78,11 +78,11 @@ volumes: {state: {}}`,
   const [hint] = /volume put-back [\w.-]+/.exec(await notes.ok('deploy'));
   notes.write(fileWith('web', 'state:/state'));
   await notes.ok('deploy');
-  const refusal = { code: 1, output: expect.stringContaining('no longer an anonymous') };
-  expect(await notes.run(hint)).toEqual(refusal);
+  const refusal = (reason: string) => ({ code: 1, output: expect.stringContaining(reason) });
+  expect(await notes.run(hint)).toEqual(refusal('if the service is called old again'));
   notes.write(fileWith('old', 'state:/state', 'state:/written'));
   await notes.ok('deploy');
-  expect(await notes.run(hint)).toEqual(refusal);
+  expect(await notes.run(hint)).toEqual(refusal('old-worker writes to notes_state, too'));
   notes.write(fileWith('old', 'state:/state'));
   await notes.ok('deploy');
   await notes.ok(hint);
