@@ -25,6 +25,10 @@ const cases: Record<string, { readonly hasStandby: boolean; readonly step: Step 
     hasStandby: true,
     step: promoteAfterRestore,
   },
+  'a promotion just after a restore keeps the restored files under the name that it prints': {
+    hasStandby: true,
+    step: promoteBeforeNextCopy,
+  },
   'a volume that has moved to a node which the restored store lacks can be given up': {
     hasStandby: false,
     step: loseUnknownNode,
@@ -97,6 +101,21 @@ async function promoteAfterRestore(operator: Operator): Promise<void> {
   if (!(await succeed(operator, `volume promote --yes ${volume}`)).includes(warning))
     world.fail('standby', 'the promotion undoes a restore without saying so');
   turnOn(operator, machine, 0);
+}
+
+async function promoteBeforeNextCopy(operator: Operator): Promise<void> {
+  const { world, oracle } = operator;
+  oracle.giveUp(({ into }) => into.source === volume);
+  const from = machineWith(operator, volume);
+  await succeed(operator, `volume backup --init ${volume}`);
+  await succeed(operator, `volume restore ${volume}`);
+  const output = await succeed(operator, `volume promote --yes ${volume}`);
+  if (!output.includes('files from before that restore'))
+    world.fail('standby', 'a copy was made before the promotion');
+  await world.pass(3_000);
+  const [kept = ''] = /app_db1\.former-[\w-]+/.exec(output) ?? [];
+  if ((await from?.engine.volumes.get(kept)) == null)
+    world.fail('standby', `${from?.name} has no volume ${kept}`);
 }
 
 async function loseCopy(operator: Operator): Promise<void> {

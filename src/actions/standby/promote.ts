@@ -8,6 +8,7 @@ import type { Hold } from '../../manager/holds.ts';
 import type { Standbys, Store } from '../../manager/standby/standbys.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import {
+  type CopiedVolume,
   lostWritesText,
   silentWriterText,
   type StandbyCopy,
@@ -146,9 +147,11 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
     ({ name, labels }) =>
       promotion.names.includes(name) || group.slots.includes(labels[slotLabel] ?? ''),
   );
+  // A restore renews a volume, and its node only renames the one that the record names.
+  const present = hold === null ? [] : await volumesOnFormerNode(promoting, copied);
   const left = copied.map(({ name, createdMs, labels }) => ({
     name,
-    createdMs,
+    createdMs: present.find((one) => one.name === name)?.createdMs ?? createdMs,
     slot: labels[slotLabel],
     copyName: copyNameOf(promoting, own, { name, verb: 'former' }),
   }));
@@ -190,6 +193,20 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
   });
   if (from !== null) for (const one of left) reportLeft(promoting, from, one);
   return stored;
+}
+
+/** Finds nothing if the node doesn't answer: its failure may be the reason for the promotion. */
+async function volumesOnFormerNode(
+  { context, promotion }: Promoting,
+  copied: readonly CopiedVolume[],
+): Promise<readonly CopiedVolume[]> {
+  using late = timeout(context.clock, answerMsMax);
+  const names = copied.map((one) => one.name);
+  const step = { kind: 'survey', names, slots: [], isSized: false } as const;
+  const found = await takeVolumeStep(context.node(promotion.group.nodeId), step, { signal: late }).catch(
+    () => null,
+  );
+  return found?.volumes ?? [];
 }
 
 /**
