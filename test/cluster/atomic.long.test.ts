@@ -6,6 +6,8 @@ import {
   decideStop,
 } from '../../src/cluster/decide/commands.ts';
 import { runningMigrations } from '../../src/cluster/decide/releases/release-outcome.ts';
+import { runningTrial } from '../../src/cluster/decide/releases/running-trial.ts';
+import { rollbackTarget } from '../../src/cluster/decide/revisions/code-rollback.ts';
 import { presentRevision } from '../../src/cluster/decide/revisions.ts';
 import { decideRollback } from '../../src/cluster/decide/rollback.ts';
 import { endTrial } from '../../src/cluster/decide/updates/canary.ts';
@@ -134,6 +136,22 @@ describe('a release', () => {
     ]);
     shop.deploy(shopOf(3), false);
     expect(shop.problems()).toEqual([]);
+  });
+
+  test('that ends a trial only undoes its own step, and a rollback reaches the code before both', () => {
+    const shop = new Shop();
+    const options = { isAtomic: true, trialMs: 300_000 };
+    shop.behaviours['web:3'] = { health: 'unhealthy' };
+    shop.up(deployment(shopOf(2), { options }));
+    shop.settle(2000);
+    expect(runningTrial(shop.view, 'shop', shop.nowMs).previous.number).toBe(1);
+    shop.up(deployment(shopOf(3), { options }));
+    shop.settle(2000);
+    expect(shop.images()).toBe('migrate:2 report:2 web:2 worker:2');
+    expect(runningTrial(shop.view, 'shop', shop.nowMs)).toBeNull();
+    expect(rollbackTarget(shop.view, 'shop', null).warnings).toMatchObject([
+      { hint: 'to go back further: flotilla rollback -p shop 1' },
+    ]);
   });
 
   test('removes what it has added, and restores what it has removed or scaled', () => {
