@@ -346,6 +346,20 @@ describe.for(['tests', 'tests:2'])('with %s behind an unchanged proxy', (image) 
     expect([haveTestsRun(world), serving(world).match(/api:\d/g)]).toEqual([true, ['api:2']]);
   });
 
+  test.for([
+    { restart: 'always' },
+    { ports: [{ target: 80, published: '80', protocol: 'tcp', mode: 'ingress' }] },
+    { 'x-ingress': [{ host: 'shop.example.com', port: 80, tls: 'off' }] },
+  ])('a new site with %j starts although the update fails', (keys) => {
+    const world = deployed();
+    const depends_on = dependsOn({ proxy: 'service_started' });
+    up(world, {
+      ...shop('sick', image),
+      site: service({ image: 'site', depends_on, ...networks, ...keys }),
+    });
+    expect(serving(world)).toContain('site');
+  });
+
   test('after a failed update, the tests only run once it is mended', () => {
     const world = deployed();
     expect([up(world, shop('sick', image)), haveTestsRun(world)]).toEqual(['failed', false]);

@@ -42,7 +42,8 @@ export type Orchestration = { readonly changes: Change[]; readonly wakeAtMs: num
  * Outdated tasks are replaced in turn (update.ts): the new task pulls its image while the old one keeps
  * serving, and continues when its dependencies are ready. With `start-first`, the two run side by side until
  * the new one is ready; with `stop-first`, the new one gets the name, addresses and ports when nothing of the
- * old one is left (gate.ts). Bound: O(active tasks + edges) of the project.
+ * old one is left (gate.ts). Bound: O(active tasks + edges) of the project. During an update, each idle one-off
+ * service also looks at all that it needs.
  */
 export function orchestrate(
   view: View,

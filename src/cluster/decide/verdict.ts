@@ -1,6 +1,7 @@
 import { derived } from '../../base/derived.ts';
 import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
+import { isRouted } from '../../model/ingress/routes.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import {
@@ -12,7 +13,7 @@ import {
   wantedSlots,
   withoutStopped,
 } from './facts.ts';
-import { awaitedRestartsOf, isRestartFar } from '../restart.ts';
+import { awaitedRestartsOf, isRestartFar, restartPolicyOf } from '../restart.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -62,15 +63,23 @@ export function verdictOf(
 }
 
 /**
- * Returns the edges to the updating services that an idle service needs, also through others. Without this wait, tests
- * behind a proxy would run against the old version. A service in the middle of its own update must not stay down for it.
+ * Returns the edges to the updating services that an idle one-off service needs, also through others. Without this
+ * wait, tests behind a proxy would run against the old version.
  */
 export function updatesAwaitedBy(project: ProjectGraph, service: ServiceObject): Edge[] {
   const updating = updatingServices(project);
+  if (updating.size === 0 || !isIdleOneOff(project, service)) return [];
+  return needsOf(project, service, { isDeep: true }).filter((edge) => updating.has(edge.to));
+}
+
+/** Whether nothing suggests that a service has visitors, and it neither runs nor is being replaced. */
+function isIdleOneOff({ tasks }: ProjectGraph, service: ServiceObject): boolean {
+  const { name, spec } = service;
+  const mayServe =
+    restartPolicyOf(spec).condition !== 'no' || (spec.ports ?? []).length > 0 || isRouted(service);
   const isIdle = (task: TaskObject): boolean =>
     !isAlive(task) && (task.rollout === undefined || task.status.startedMs !== null);
-  if (updating.size === 0 || project.tasks.get(service.name)?.every(isIdle) !== true) return [];
-  return needsOf(project, service, { isDeep: true }).filter((edge) => updating.has(edge.to));
+  return !mayServe && (tasks.get(name) ?? []).every(isIdle);
 }
 
 const updatingServices = derived(
