@@ -93,3 +93,10 @@ test.for([
 ] as const)('a first deployment in %s gets no warning', async ([, dir, more, flags]) => {
   expect(await checkout({ ...monorepo, ...more }).deploy(dir, ...flags)).not.toContain('warning');
 });
+
+test('deploy never sends the home directory, although that is a repository', async () => {
+  const { top, env, deploy } = checkout(monorepo, { files: ['back/compose.yaml'] });
+  env.HOME = top;
+  await deploy('back');
+  expect(sent.directory).toBe(join(top, 'back'));
+});

@@ -12,14 +12,15 @@ import { chooseFiles, foldersUpwards } from '../../spec/discover.ts';
 import { isTopOfCheckout } from './links.ts';
 import { nullIfRefused } from '../../base/app-error.ts';
 
-/**
- * The nearest directory with a compose file or a repository, or else the current one. It never climbs to the home
- * directory, because `deploy` sends all that the result contains.
- */
-export function directoryOf({ cwd, env }: CliContext): string {
+/** The nearest directory with a compose file or a repository, or else the current one. */
+export function directoryOf(context: CliContext): string {
+  return possibleTops(context, context.cwd).find(isTopOfCheckout) ?? context.cwd;
+}
+
+/** A directory and its parents. They end below the home directory, because `deploy` sends all that a top contains. */
+export function possibleTops({ env }: CliContext, directory: string): string[] {
   const home = resolvedPath(env['HOME'] ?? '/') ?? '/';
-  const below = foldersUpwards(cwd).filter((one) => one !== '/' && !isWithin(one, home));
-  return below.find(isTopOfCheckout) ?? cwd;
+  return foldersUpwards(directory).filter((one) => one !== '/' && !isWithin(one, home));
 }
 
 /** The name that Compose gives to the current directory, which needs no compose file for it. */

@@ -3,15 +3,15 @@ import type { KnownCode } from '../../../api/uploads.ts';
 import { isWithin, withParents } from '../../../base/absolute-path.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { pathExistsSync } from '../../../os/sync-files.ts';
-import { foldersUpwards } from '../../../spec/discover.ts';
 import type { Target } from '../../application/application.ts';
+import { possibleTops } from '../../application/directory.ts';
 import { knownCodeOf } from '../../application/known-code.ts';
 import type { CliContext } from '../../context.ts';
 
 /** Moves a target to the repository's top if the remembered `--file` or `--dir` leads from there into its directory. */
 export async function whereOptionsHold(context: CliContext, target: Target): Promise<Target> {
   const { name, directory } = target;
-  const top = foldersUpwards(directory).find((one) => pathExistsSync(join(one, '.git')));
+  const top = possibleTops(context, directory).find((one) => pathExistsSync(join(one, '.git')));
   if (top === undefined || top === directory) return target;
   const { files, options } = await knownCodeOf(context, name);
   const isFromTop = (path: string): boolean =>

@@ -63,10 +63,10 @@ export function workingRevision(view: View, projectName: string): RevisionObject
   const present = presentRevision(view, projectName);
   // After a failed migration, the services that wait for it still run an earlier revision.
   const isBlocked = deployedServices(view, projectName).some((one) => reasonOfWait(view, one) !== null);
-  const hasWorked = (one: RevisionObject): boolean =>
+  const isSound = (one: RevisionObject): boolean =>
     !hasFailed(one) && !(isBlocked && one.deployment?.result === 'failed');
-  if (present !== null && hasWorked(present)) return present;
-  return revisionsOfProject(view, projectName).find(hasWorked) ?? null;
+  if (present !== null && isSound(present)) return present;
+  return revisionsOfProject(view, projectName).find(isSound) ?? null;
 }
 
 /** The services that differ from a revision, including those that only one of the two has. Sorted. */
