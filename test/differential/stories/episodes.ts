@@ -128,11 +128,10 @@ function* hostNetwork(now: () => Drawing, version: number): Generator<Step> {
   if (kind === 'swarm' || isUnsuited) return yield* release(now, version);
   const published = `set ${name}.ports ["8084:80"]`;
   if (chance(random, 50)) yield* [published, 'compose up -d'];
-  yield* [`unset ${name}.ports`, `set ${name}.network_mode host`, `set ${name}.environment.PORT 8084`];
+  yield* [`unset ${name}.ports`, `set ${name}.network_mode host`];
   yield deployment(now());
   yield `unset ${name}.network_mode`;
-  if (chance(random, 70)) yield `set ${name}.ports ["8084:8084"]`;
-  else yield* [`unset ${name}.environment.PORT`, published];
+  yield chance(random, 70) ? `set ${name}.ports ["8084:8084"]` : published;
   yield deployment(now());
 }
 

@@ -149,6 +149,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsReplacement(one, turn, former) &&
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
+      !followsReboot(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
 }
@@ -196,6 +197,13 @@ function followsCrash({ aspect, service, ours }: Difference, { docker }: Turn): 
     isCrashing &&
     (/^(?:data|files)$/.test(aspect) || (aspect === 'state' && hasFailedBefore && ours === 'serving'))
   );
+}
+
+/** Whether only Docker has used up the attempts of `on-failure:1`, because it has skipped a reboot since. */
+function followsReboot({ aspect, docker, service }: Difference, { step, earlier }: Turn): boolean {
+  const isSecond = step === `end-process @${service}` && earlier.includes(step);
+  const hasRebooted = earlier.lastIndexOf('reboot') > earlier.indexOf(step);
+  return aspect === 'state' && docker === 'stopped' && isSecond && hasRebooted;
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */

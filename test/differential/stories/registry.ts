@@ -18,6 +18,7 @@ case "$VERSION $IMAGE $(cat /src/version 2>/dev/null)" in
 esac
 [ -z "$JOB" ] || exit 0
 [ -n "$PORT" ] || httpd -h /tmp -p 81
+[ -z "$FURTHER_PORT" ] || httpd -h /tmp -p $FURTHER_PORT
 exec httpd -f -h /tmp -p \${PORT:-80}`;
 
 export type Registry = {

@@ -135,7 +135,8 @@ function completed(name: string, services: any): any {
     environment: {
       NAME: name,
       VERSION: 1,
-      PORT: shared && 1000 + name.charCodeAt(0) + name.length,
+      PORT: network_mode === 'host' ? 8084 : shared && 1000 + name.charCodeAt(0) + name.length,
+      FURTHER_PORT: rest.ports?.includes('8084:8084') ? 8084 : undefined,
       ...environment,
     },
     healthcheck: healthcheck && { ...quickCheck, ...healthcheck },

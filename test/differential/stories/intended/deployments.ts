@@ -235,12 +235,11 @@ export const ofDeployments: readonly Intended[] = [
           isBroken(JSON.stringify(former)) || former.some((one) => one.state === 'created');
         return wasDown && serves(after, needed);
       };
-      return (
-        aspect === 'state' &&
-        docker === 'created' &&
-        containersOf(before, service).every((one) => one.state === 'created') &&
-        needsOf(definitionOf(turn, service)).some(hasRecovered)
-      );
+      // Tests that have run before wait in their completed container.
+      const hasWaited =
+        (aspect === 'state' ? docker === 'created' : aspect === 'identity' && docker === 'kept') &&
+        containersOf(before, service).every((one) => /created|completed/.test(one.state));
+      return hasWaited && needsOf(definitionOf(turn, service)).some(hasRecovered);
     },
   },
   {
