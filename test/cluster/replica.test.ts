@@ -134,3 +134,11 @@ test.for([
   up(world, { ...web, scale: 1 });
   expect(names()).toEqual(left);
 });
+
+test('`up --no-recreate` takes the corrected definition for a container that could not be created', () => {
+  const world = new World();
+  world.behaviours['web:1'] = { rejects: true };
+  up(world, { image: 'web:1' });
+  up(world, { image: 'web:2' }, { noRecreate: true });
+  expect(tasks(world).map((one) => one.status.state)).toEqual(['running']);
+});

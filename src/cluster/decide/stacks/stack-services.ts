@@ -9,7 +9,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch, put, unstored } from '../draft.ts';
-import { isAtRest, isCurrent } from '../facts.ts';
+import { isAtRest, isCurrent, neverRan } from '../facts.ts';
 import { versionFor } from '../updates/deployed-version.ts';
 import { isDisconnected } from '../connect.ts';
 import { hasLostOwner } from './gone-owners.ts';
@@ -50,7 +50,8 @@ export function serviceChanges(
   } = context;
   const { name, spec, existing } = input;
   const stored = existing === undefined ? [] : tasksOfService(view, existing.id);
-  const isKept = options.noRecreate && existing !== undefined && stored.length > 0;
+  // A container that could not be started is made anew in any case.
+  const isKept = options.noRecreate && existing !== undefined && !stored.every(neverRan);
   const tasks = isKept ? stored : stored.map(withoutOverrides);
   const isExtended = isKept && isGrowing(existing, tasks, replicasOf(name, spec, options));
   const version =
