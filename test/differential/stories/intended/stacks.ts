@@ -14,7 +14,7 @@ export const ofStacks: readonly Intended[] = [
     quote: '`stack deploy --resolve-image never` uses the image that the node has.',
     explains: ({ aspect, service }, turn) =>
       /^(?:state|variables)$/.test(aspect) &&
-      definitionOf(turn, service).image === 'latest' &&
+      (definitionOf(turn, service).image === 'latest' || turn.step.includes('rollback')) &&
       [...turn.earlier, turn.step].some((one) => one.includes('--resolve-image never')) &&
       hasEdited(turn, /^tag /),
   },
