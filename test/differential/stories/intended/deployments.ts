@@ -151,6 +151,13 @@ export const ofDeployments: readonly Intended[] = [
     },
   },
   {
+    quote: '`scale` builds a service with `pull_policy: build`, as `up` does.',
+    explains: ({ aspect, service }, turn) =>
+      verbOf(turn.step) === 'compose scale' &&
+      definitionOf(turn, service).pull_policy === 'build' &&
+      /^(?:identity|variables|files)$/.test(aspect),
+  },
+  {
     quote: 'it also replaces those that share its network',
     explains: ({ aspect, service }, turn) => {
       const { network_mode, volumes_from } = definitionOf(turn, service);
