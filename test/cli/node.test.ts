@@ -102,7 +102,7 @@ test('`node ps` shows what each task is to be, what it is, and why it waits', as
       'ID        NAME             IMAGE        NODE      DESIRED STATE   CURRENT STATE            ERROR                              PORTS\n',
       'task1     shop_web.1       nginx:1.27   a         Running         Running 5 minutes ago                                       *:80->8080/tcp\n',
       'task2     shop_web.2       nginx:1.27   a         Running         Running 5 minutes ago    "shop-web-2 waits for node b, …"   \n',
-      'task3     shop_web.3       nginx:1.27   a         Running         Failed 5 minutes ago     "task: non-zero exit (3)"          \n',
+      'task3     shop_web.3       nginx:1.27   a         Shutdown        Failed 5 minutes ago     "task: non-zero exit (3)"          \n',
       'task3      \\_ shop_web.3   nginx:1.27             Shutdown        Complete 5 minutes ago                                      \n',
     ].join(''),
   );
@@ -111,7 +111,7 @@ test('`node ps` shows what each task is to be, what it is, and why it waits', as
   expect(await run([alone], 'ps', ...columns)).toBe('o0n7gv2q3ipf shop.1\n');
   expect(await run([alone], 'ps', '--no-trunc', ...columns)).toBe('o0n7gv2q3ipfkqzm9bd6hxjyu shop.1\n');
   expect(await run(tasks, 'ps', '--filter', 'desired-state=shutdown', '--format', '{{.Name}}')).toBe(
-    'shop_web.3\n',
+    'shop_web.3\n \\_ shop_web.3\n',
   );
 });
 

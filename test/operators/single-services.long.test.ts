@@ -110,3 +110,12 @@ test('the correction of a failed deployment is warned of its renamed volume, too
   declare('files', 'good:latest');
   expect(await run('compose up -d')).toContain('its data stays in volume app_data');
 });
+
+test('a task that has failed for good is no longer meant to run', async () => {
+  const { run, release, world } = await published();
+  release(1, 'task', 'crashes');
+  await run('service create -d --name task --restart-condition none task:latest');
+  await world.pass(10_000);
+  expect(await run('service ps -q -f desired-state=running task')).toBe('');
+  expect(await run("service ps --format '{{.DesiredState}}' task")).toBe('Shutdown');
+});

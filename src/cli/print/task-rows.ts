@@ -45,12 +45,12 @@ export function taskRows(
   });
 }
 
-/** Swarm's name for the desired state of a task. */
-export function desiredText({ desired }: Pick<TaskSummary, 'desired'>): string {
+/** Swarm's name for the desired state of a task. One that has ended for good is no longer meant to run. */
+export function desiredText({ desired, state }: Pick<TaskSummary, 'desired' | 'state'>): string {
   return {
     fetched: 'Ready',
     prepared: 'Ready',
-    running: 'Running',
+    running: state === 'exited' ? 'Shutdown' : 'Running',
     stopped: 'Shutdown',
     removed: 'Remove',
   }[desired];
