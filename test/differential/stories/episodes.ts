@@ -152,6 +152,14 @@ function* move(now: () => Drawing, version: number): Generator<Step> {
 function* foreground(now: () => Drawing, version: number): Generator<Step> {
   const { random, kind, workspace } = now();
   if (kind === 'swarm') return yield command(now(), version);
+  const { services } = checkoutOf(workspace).model;
+  // An override file for a pipeline often leaves the restart policy as it is.
+  if ('tests' in services && !('init' in services) && chance(random, 50))
+    return yield* [
+      'set tests.restart unless-stopped',
+      'compose up --exit-code-from tests tests',
+      'set tests.restart "no"',
+    ];
   if (JSON.stringify(checkoutOf(workspace).model).includes('"watch"')) {
     yield `compose ${pick(random, ['watch', 'watch', 'up --watch', 'watch --no-up'])} &`;
     if (chance(random, 50)) yield `write src/version ${pick(random, ['crash', 'crash', 'unbuildable'])}`;
