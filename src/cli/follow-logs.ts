@@ -32,7 +32,7 @@ export type FollowOptions = {
   readonly expected?: readonly string[];
   /** Whether to report recreated containers at this moment. */
   readonly isRecreationShown?: () => boolean;
-  readonly onExit?: (service: string, exitCode: number) => void;
+  readonly onExit?: (exit: Extract<ProjectLogEvent, { kind: 'exited' }>) => void;
 };
 
 /** Prints the logs of a project until its containers have exited, the signal aborts, or the logs end. */
@@ -93,8 +93,7 @@ export async function followProject(options: FollowOptions): Promise<void> {
       if (event.kind !== 'recreated' || options.isRecreationShown?.() !== false) {
         await printer.print({ ...event, container: shortName(event.container) });
       }
-      if (event.kind === 'exited' && !event.isRestarting && event.isFollowedUp !== true)
-        options.onExit?.(event.service, event.exitCode);
+      if (event.kind === 'exited' && event.isFollowedUp !== true) options.onExit?.(event);
     }
   } catch (error) {
     if (options.signal?.aborted === true && !isAppError(error)) return;

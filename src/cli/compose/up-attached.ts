@@ -87,7 +87,11 @@ export async function runAttached(run: Attached): Promise<void> {
       expected: containers,
       // Until then, the progress shows what is recreated.
       isRecreationShown: () => isDeployed,
-      onExit: (service, exitCode) => {
+      onExit: ({ service, exitCode, isRestarting }) => {
+        // Beside the tests of `--exit-code-from`, a service may restart, for example until its database is ready.
+        // Before the deployment has begun, it is a former version that keeps restarting.
+        const endsRestarts = hasRun && stopOn !== null && (exitCodeFrom ?? service) === service;
+        if (isRestarting && !endsRestarts) return;
         exits.push({ service, exitCode });
         const isEnd =
           stopOn === 'exit' || service === exitCodeFrom || (stopOn === 'failure' && exitCode !== 0);
@@ -95,7 +99,7 @@ export async function runAttached(run: Attached): Promise<void> {
           firstToEnd = { service, exitCode };
           stops.stop(stopGraceMs, 'Aborting on container exit...');
         }
-        if (!stops.isStopping() && areOnlyDependenciesLeft(run, exits)) end.abort();
+        if (!stops.isStopping() && !isRestarting && areOnlyDependenciesLeft(run, exits)) end.abort();
       },
     });
     try {
