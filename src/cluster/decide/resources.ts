@@ -206,7 +206,7 @@ export function decideVolumeRemove(
       throw new AppError({
         code: 'CLUSTER_VOLUME_IN_USE',
         message: `remove ${volume.name}: volume is in use by ${userNames(users)}`,
-        hint: inUseHint(view, name),
+        hint: inUseHint(view, name, users),
       });
   }
   return volumes.map((one) =>
