@@ -7,7 +7,7 @@ import { dataJson } from '../docker/swarm/data.ts';
 import type { ApiClient } from './context.ts';
 import { inspectedNode } from './print/node-text.ts';
 import { inspectedService } from './print/service-text.ts';
-import { findService, findTask, readService } from './service-names.ts';
+import { describeService, findTask } from './service-names.ts';
 import { taskJson, tasksOf } from '../docker/swarm/tasks.ts';
 import { serviceNameOf, slotNameOf } from '../model/services/names.ts';
 
@@ -21,8 +21,7 @@ export const swarmKinds: Readonly<
     (client: ApiClient, name: string) => Promise<unknown>
   >
 > = {
-  service: async (client, name) =>
-    inspectedService(await readService(client, await findService(client, name))),
+  service: async (client, name) => inspectedService(await describeService(client, name)),
   task: inspectTask,
   node: async (client, node) => inspectedNode(await client.call(inspectNode, { node })),
   secret: async (client, name) => dataJson(await client.call(inspectData, { kind: 'secret', name })),

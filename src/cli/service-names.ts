@@ -1,4 +1,5 @@
 import type { ListedJob } from '../api/schedules.ts';
+import type { ServiceDetails } from '../api/service-details.ts';
 import { inspectService, listServices, type ServiceSummary } from '../api/services.ts';
 import { listTasks, type TaskSummary } from '../api/tasks.ts';
 import { AppError } from '../base/app-error.ts';
@@ -46,6 +47,16 @@ export async function readService(
 ): Promise<InspectedService> {
   // NOTE: the daemon checked the definition when it was deployed.
   return (await client.call(inspectService, { project, service })) as InspectedService;
+}
+
+/** A service for `inspect`. `details` says what the keys in its definitions refer to. */
+export type DescribedService = InspectedService & { readonly details: ServiceDetails | undefined };
+
+export async function describeService(client: ApiClient, reference: string): Promise<DescribedService> {
+  const summary = await findService(client, reference);
+  const { describeServices } = await import('../api/service-details.ts');
+  const { services } = await client.call(describeServices, { service: [summary.id] });
+  return { ...(await readService(client, summary)), details: services[0] };
 }
 
 /**

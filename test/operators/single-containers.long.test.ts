@@ -262,3 +262,41 @@ test('`up -V web` keeps the anonymous volume of a dependency that it replaces', 
   expect(await volumeOf('db')).toBe(before[0]);
   expect(await volumeOf('web')).not.toBe(before[1]);
 });
+
+test.for([
+  ['--exit-code-from tests', 'unless-stopped'],
+  ['--abort-on-container-failure', 'on-failure'],
+])('`up %s` ends with the first failure, despite the restart policy %s', async ([flags, restart]) => {
+  const { attempt, write, release, running } = await scene();
+  release(1, 'tests', 'crashes-late');
+  write({ tests: { image: 'tests:latest', restart } });
+  const output = await attempt(`compose up ${flags}`);
+  expect([output.split('\n')[0], output.match(/exited with code 1/g)?.length]).toEqual(['failed', 1]);
+  expect(running()).toEqual([]);
+});
+
+test("`service inspect` has the names of a stack's objects, and not their keys", async () => {
+  const { run, write } = await published();
+  files.set('/srv/a/token', 'x');
+  write(
+    { web: { image, secrets: ['token'], volumes: ['data:/data'] } },
+    { secrets: { token: { file: './token' } }, volumes: { data: {} } },
+  );
+  await run(deploy);
+  const [{ Spec }] = JSON.parse(await run('service inspect app_web'));
+  const { Mounts, Secrets } = Spec.TaskTemplate.ContainerSpec;
+  expect([Mounts[0].Source, Secrets[0].SecretName]).toEqual(['app_data', 'app_token']);
+  expect(
+    (await run('service inspect --pretty app_web')).match(/(?<=Source:\s+|Networks:\s+)\w+/g),
+  ).toEqual(['app_data', 'app_token', 'app_default']);
+});
+
+test('the hint helps if `volume rm` is refused for a service without containers', async () => {
+  const { run, attempt, write } = await published();
+  write({ web: { image, volumes: ['data:/data'] } }, { volumes: { data: {} } });
+  await run(deploy);
+  await run('service scale app_web=0');
+  const [, hint] = /flotilla (service rm \w+)/.exec(await attempt('volume rm app_data')) ?? [];
+  await run(hint);
+  await run('volume rm app_data');
+});

@@ -12,7 +12,7 @@ import { prettyService } from '../print/service-pretty.ts';
 import { inspectedService } from '../print/service-text.ts';
 import { defineGroup } from '../define-group.ts';
 import { printServices, serviceFlags } from '../service-list.ts';
-import { findService, findTask, readService } from '../service-names.ts';
+import { describeService, findService, findTask } from '../service-names.ts';
 import { printTasks, taskFilterNames, taskFlags } from '../task-list.ts';
 import { serviceFilters } from '../../docker/swarm/services.ts';
 
@@ -75,7 +75,7 @@ const inspectCommand = defineCommand('service inspect', runInspect, (command) =>
 
 function runInspect(parsed: Parsed, context: CliContext): Promise<void> {
   return inspectEach(parsed, context, {
-    read: async (client, name) => readService(client, await findService(client, name)),
+    read: describeService,
     pretty: prettyService,
     inspected: inspectedService,
   });

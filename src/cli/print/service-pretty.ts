@@ -1,15 +1,17 @@
 import { bytesSize } from '../../base/units.ts';
-import type { Resource, Service, UpdateConfig } from '../../model/project.ts';
-import { type InspectedService } from '../service-names.ts';
+import type { FileReference, Mount, Resource, Service, UpdateConfig } from '../../model/project.ts';
+import { type DescribedService } from '../service-names.ts';
 import { spanText } from './human.ts';
 import { goTime } from './image-rows.ts';
 import { plainText } from './plain-text.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
 
 /** `service inspect --pretty`. Source: the output of docker/cli, cli/command/service. */
-export function prettyService({ summary, spec }: InspectedService): string {
+export function prettyService({ summary, spec, details }: DescribedService): string {
   const { update, mode, replicas } = summary;
   const { deploy } = spec;
+  const { volumes, configs, secrets, networks } = details?.definition ?? {};
+  const networkNames = Object.keys(spec.networks ?? {}).map((key) => nameIn(networks, key));
   const lines = [
     `ID:\t\t${summary.id}`,
     `Name:\t\t${serviceNameOf(summary)}`,
@@ -28,14 +30,23 @@ export function prettyService({ summary, spec }: InspectedService): string {
       ...field('Dir:\t\t', spec.working_dir),
       ...field('User:\t\t', spec.user),
     ]),
-    ...section('Mounts:', (spec.volumes ?? []).flatMap(mount)),
-    ...section('Configs:', (spec.configs ?? []).flatMap(file)),
-    ...section('Secrets:', (spec.secrets ?? []).flatMap(file)),
+    ...section(
+      'Mounts:',
+      (spec.volumes ?? []).flatMap((one) => mount(one, volumes)),
+    ),
+    ...section(
+      'Configs:',
+      (spec.configs ?? []).flatMap((one) => file(one, configs)),
+    ),
+    ...section(
+      'Secrets:',
+      (spec.secrets ?? []).flatMap((one) => file(one, secrets)),
+    ),
     ...section('Resources:', [
       ...section('Reservations:', resource(deploy?.resources.reservations)),
       ...section('Limits:', resource(deploy?.resources.limits)),
     ]),
-    ...field('Networks:\t', Object.keys(spec.networks ?? {}).join(' ')),
+    ...field('Networks:\t', networkNames.join(' ')),
     `Endpoint Mode:\t${deploy?.endpoint_mode ?? 'vip'}`,
     ...section('Ports:', (spec.ports ?? []).flatMap(port)),
     '',
@@ -43,7 +54,7 @@ export function prettyService({ summary, spec }: InspectedService): string {
   return plainText(lines.join('\n'));
 }
 
-function updateStatus(update: NonNullable<InspectedService['summary']['update']>): string[] {
+function updateStatus(update: NonNullable<DescribedService['summary']['update']>): string[] {
   const { state, startedMs, endedMs, message } = update;
   return section('UpdateStatus:', [
     `State:\t\t${state}`,
@@ -74,22 +85,24 @@ function updateConfig(one: UpdateConfig | undefined): string[] {
   ];
 }
 
-function mount({
-  target,
-  source,
-  read_only: isReadOnly,
-  type,
-}: NonNullable<Service['volumes']>[number]): string[] {
+/** Volumes, networks, secrets or configs, by their keys in the file. */
+type Objects = Readonly<Record<string, { readonly name?: string }>> | undefined;
+
+function nameIn(objects: Objects, key: string): string {
+  return objects?.[key]?.name ?? key;
+}
+
+function mount({ target, source = '', read_only: isReadOnly, type }: Mount, volumes: Objects): string[] {
   return [
     `Target:\t${target ?? ''}`,
-    ` Source:\t${source ?? ''}`,
+    ` Source:\t${type === 'volume' ? nameIn(volumes, source) : source}`,
     ` ReadOnly:\t${isReadOnly === true}`,
     ` Type:\t\t${type}`,
   ];
 }
 
-function file({ source = '', target = source }: NonNullable<Service['secrets']>[number]): string[] {
-  return [`Target:\t${target}`, ` Source:\t${source}`];
+function file({ source = '', target = source }: FileReference, objects: Objects): string[] {
+  return [`Target:\t${target}`, ` Source:\t${nameIn(objects, source)}`];
 }
 
 function resource(one: Resource | undefined): string[] {
