@@ -271,6 +271,9 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // After a failed `up`, the daemon may finish a container that Compose has asked for.
   if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
     return containersOf(docker.before, service).length === 0;
+  // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
+  if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
+    return checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
   // `up` fails for a service that it has just scaled to 0.
   if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
   if (hasMissedNetwork(docker)) return true;
