@@ -68,7 +68,7 @@ export const projectLogEvent = named(
       service: text,
       exitCode: integer,
       isRestarting: flag,
-      /** A deployment has stopped the container, and its service goes on. */
+      /** A deployment replaces or removes the container, and its service goes on. */
       isFollowedUp: optional(flag),
     }),
     recreated: object({ kind: oneOf('recreated'), container: text, service: text }),

@@ -300,3 +300,18 @@ test('the hint helps if `volume rm` is refused for a service without containers'
   await run(hint);
   await run('volume rm app_data');
 });
+
+test('`up --exit-code-from` ignores former tests that end while their successor waits', async () => {
+  const { run, attempt, write, release } = await scene();
+  const depends_on = { web: { condition: 'service_started' } };
+  const slowly = { update_config: { delay: '10s', order: 'start-first' }, replicas: 2 };
+  release(1, 'web');
+  release(1, 'tests', 'crashes-late');
+  write({ web: { image: 'web:latest', deploy: slowly }, tests: { image: 'tests:latest', depends_on } });
+  await run('compose up -d');
+  release(2, 'web');
+  release(2, 'tests', 'finishes');
+  expect(await attempt('compose up --pull always --exit-code-from tests tests')).toMatch(
+    /^ok[^]*exited with code 1[^]*exited with code 0/,
+  );
+});

@@ -1,4 +1,5 @@
 import type { ProjectLogEvent } from '../../api/projects.ts';
+import { isCurrent } from '../../cluster/decide/facts.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Engine, LogCursor, LogOptions } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -251,13 +252,16 @@ class Follower {
   }
 
   async #reportExit(task: TaskObject, end: ContainerExit): Promise<void> {
-    const isFollowedUp = this.#isFollowedUp(task);
-    const isRestarting = !isFollowedUp && (await this.#isRestarted(task.id, end));
-    const { containerName: container, serviceName: service } = this.#present(task);
+    const isStopped = this.#isStoppedByDeployment(task);
+    const service = this.#options.queries.get('service', task.serviceId);
+    // An outdated container may end by itself while its successor waits for a dependency.
+    const isFollowedUp = isStopped || (service?.desired === 'running' && !isCurrent(task, service));
+    const isRestarting = !isStopped && (await this.#isRestarted(task.id, end));
+    const { containerName: container, serviceName } = this.#present(task);
     await this.#queue.push({
       kind: 'exited',
       container,
-      service,
+      service: serviceName,
       exitCode: end.exitCode,
       isRestarting,
       ...(isFollowedUp && { isFollowedUp }),
@@ -265,7 +269,7 @@ class Follower {
   }
 
   /** Whether a deployment has stopped the container, while its service goes on. */
-  #isFollowedUp({ id, serviceId }: TaskObject): boolean {
+  #isStoppedByDeployment({ id, serviceId }: TaskObject): boolean {
     const { queries } = this.#options;
     const desired = queries.get('task', id)?.desired ?? 'removed';
     const service = queries.get('service', serviceId);
