@@ -142,3 +142,12 @@ test('`up --no-recreate` takes the corrected definition for a container that cou
   up(world, { image: 'web:2' }, { noRecreate: true });
   expect(tasks(world).map((one) => one.status.state)).toEqual(['running']);
 });
+
+test('`up --no-recreate` keeps the definition of such a container if it has data', () => {
+  const world = new World();
+  world.behaviours['db:1'] = { rejects: true };
+  const volumes = [{ type: 'bind', source: '/srv/data', target: '/data' }];
+  up(world, { image: 'db:1', volumes });
+  up(world, { image: 'db:2', volumes }, { noRecreate: true });
+  expect(allOf(world.view, 'service')[0]?.spec.image).toBe('db:1');
+});

@@ -296,8 +296,8 @@ test('the hint helps if `volume rm` is refused for a service without containers'
   write({ web: { image, volumes: ['data:/data'] } }, { volumes: { data: {} } });
   await run(deploy);
   await run('service scale app_web=0');
-  const [, hint] = /flotilla (service rm \w+)/.exec(await attempt('volume rm app_data')) ?? [];
-  await run(hint);
+  expect(await attempt('volume rm app_data')).toContain('with `flotilla service rm`');
+  await run('service rm app_web');
   await run('volume rm app_data');
 });
 

@@ -88,18 +88,17 @@ export async function runAttached(run: Attached): Promise<void> {
       // Until then, the progress shows what is recreated.
       isRecreationShown: () => isDeployed,
       onExit: ({ service, exitCode, isRestarting }) => {
-        // Beside the tests of `--exit-code-from`, a service may restart, for example until its database is ready.
-        // Before the deployment has begun, it is a former version that keeps restarting.
-        const endsRestarts = hasRun && stopOn !== null && (exitCodeFrom ?? service) === service;
-        if (isRestarting && !endsRestarts) return;
-        exits.push({ service, exitCode });
         const isEnd =
           stopOn === 'exit' || service === exitCodeFrom || (stopOn === 'failure' && exitCode !== 0);
+        // A container that restarts can end the command too, once the deployment has begun. But the services beside
+        // `--exit-code-from` may restart, for example until their database is ready.
+        if (isRestarting && !(isEnd && hasRun && (exitCodeFrom ?? service) === service)) return;
+        exits.push({ service, exitCode });
         if (!stops.isStopping() && isEnd) {
           firstToEnd = { service, exitCode };
           stops.stop(stopGraceMs, 'Aborting on container exit...');
         }
-        if (!stops.isStopping() && !isRestarting && areOnlyDependenciesLeft(run, exits)) end.abort();
+        if (!stops.isStopping() && areOnlyDependenciesLeft(run, exits)) end.abort();
       },
     });
     try {

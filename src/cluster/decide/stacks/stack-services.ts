@@ -24,6 +24,7 @@ import { type Ids, refsOf } from '../stack-refs.ts';
 import { hasTriggers, isOnBridge } from '../../../model/services/service-kinds.ts';
 import { keptRoutePorts } from './stack-routes.ts';
 import { keepsTemplates } from './template-checks.ts';
+import { writtenData } from '../updates/opened-data.ts';
 import { isToRetry } from '../update.ts';
 import { presentVersion, withVersion } from '../versions.ts';
 import { ignoringOthers, staysDone, wakeByDeployment, withoutSkipped } from '../wake.ts';
@@ -50,8 +51,12 @@ export function serviceChanges(
   } = context;
   const { name, spec, existing } = input;
   const stored = existing === undefined ? [] : tasksOfService(view, existing.id);
-  // A container that could not be started is made anew in any case.
-  const isKept = options.noRecreate && existing !== undefined && !stored.every(neverRan);
+  // A container that could not be started gets the new definition, unless it has data:
+  // `--no-recreate` skips the checks that protect data.
+  const isToKeep = (task: TaskObject, former: Service): boolean =>
+    !neverRan(task) || writtenData(former, task.status.image) !== null;
+  const isKept =
+    options.noRecreate && existing !== undefined && stored.some((one) => isToKeep(one, existing.spec));
   const tasks = isKept ? stored : stored.map(withoutOverrides);
   const isExtended = isKept && isGrowing(existing, tasks, replicasOf(name, spec, options));
   const version =
