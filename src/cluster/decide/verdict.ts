@@ -74,9 +74,12 @@ export function updatesAwaitedBy(project: ProjectGraph, service: ServiceObject):
 
 /** Whether nothing suggests that a service has visitors, and it neither runs nor is being replaced. */
 function isIdleOneOff({ tasks }: ProjectGraph, service: ServiceObject): boolean {
-  const { name, spec } = service;
+  const { name, spec, replicas } = service;
   const mayServe =
-    restartPolicyOf(spec).condition !== 'no' || (spec.ports ?? []).length > 0 || isRouted(service);
+    replicas > 1 ||
+    restartPolicyOf(spec).condition !== 'no' ||
+    (spec.ports ?? []).length > 0 ||
+    isRouted(service);
   const isIdle = (task: TaskObject): boolean =>
     !isAlive(task) && (task.rollout === undefined || task.status.startedMs !== null);
   return !mayServe && (tasks.get(name) ?? []).every(isIdle);
