@@ -265,7 +265,7 @@ test('`up -V web` keeps the anonymous volume of a dependency that it replaces', 
 
 test.for([
   ['--exit-code-from tests', 'unless-stopped'],
-  ['--abort-on-container-failure', 'on-failure'],
+  ['--exit-code-from tests --abort-on-container-failure', 'on-failure'],
 ])('`up %s` ends with the first failure, despite the restart policy %s', async ([flags, restart]) => {
   const { attempt, write, release, running } = await scene();
   release(1, 'tests', 'crashes-late');

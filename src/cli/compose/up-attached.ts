@@ -88,12 +88,11 @@ export async function runAttached(run: Attached): Promise<void> {
       // Until then, the progress shows what is recreated.
       isRecreationShown: () => isDeployed,
       onExit: ({ service, exitCode, isRestarting }) => {
+        // A container that restarts has not ended, unless `--exit-code-from` asks for its result in this deployment.
+        if (isRestarting && !(hasRun && service === exitCodeFrom)) return;
+        exits.push({ service, exitCode });
         const isEnd =
           stopOn === 'exit' || service === exitCodeFrom || (stopOn === 'failure' && exitCode !== 0);
-        // A container that restarts can end the command too, once the deployment has begun. But the services beside
-        // `--exit-code-from` may restart, for example until their database is ready.
-        if (isRestarting && !(isEnd && hasRun && (exitCodeFrom ?? service) === service)) return;
-        exits.push({ service, exitCode });
         if (!stops.isStopping() && isEnd) {
           firstToEnd = { service, exitCode };
           stops.stop(stopGraceMs, 'Aborting on container exit...');
@@ -142,7 +141,7 @@ function exitCodeOf(from: string | null, firstToEnd: Exit | null, exits: readonl
   throw new AppError({
     code: 'CLI_NO_CONTAINER',
     message: `service ${from} has not run, because ${firstToEnd.service} exited first (${firstToEnd.exitCode})`,
-    hint: `name the service, so that only its own exit ends the command: flotilla compose up --exit-code-from ${from} ${from}`,
+    hint: `to ignore the exits of other services: flotilla compose up --exit-code-from ${from} ${from}`,
   });
 }
 

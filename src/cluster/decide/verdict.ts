@@ -44,8 +44,8 @@ const holds: Verdict = { kind: 'holds' };
 
 /**
  * The combined verdict on all dependencies of a service, or on those `among` the given services: the first
- * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold, and the updates of
- * indirect dependencies.
+ * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold, and the
+ * updates of indirect dependencies.
  */
 export function verdictOf(
   project: ProjectGraph,

@@ -54,7 +54,7 @@ export function holdDependents(
   });
 }
 
-/** The edges from the dependents of a service. An indirect one gets an edge if it waits for a failing update, or is held. */
+/** The edges to a service. An indirect dependent gets one if it waits for a failing update, or is held. */
 function edgesTo(project: ProjectGraph, to: string, isFailing: boolean): Edge[] {
   const direct = project.graph.neededBy.get(to) ?? [];
   const isWaiting = (one: ServiceObject): boolean =>
