@@ -100,6 +100,9 @@ function readDescription(): NonNullable<typeof described> {
   const { definitions, paths } = asJsonSchema(
     parse(readFileSync(join(casesRoot(), 'engine/api/v1.51.yaml'), 'utf8')),
   );
+  // The description omits the states of a rollback, which Docker reports too.
+  const { State } = definitions.Service.properties.UpdateStatus.properties;
+  State.enum.push('rollback_started', 'rollback_paused', 'rollback_completed');
   const ajv = new Ajv({ strict: false, validateFormats: false, validateSchema: false, allErrors: true });
   return { ajv: ajv.addSchema({ definitions, paths }, 'api'), paths };
 }
