@@ -133,9 +133,11 @@ export async function runAttached(run: Attached): Promise<void> {
 
 type Exit = { readonly service: string; readonly exitCode: number };
 
-/** Errors: CLI_NO_CONTAINER if the exit of another service has kept that of `--exit-code-from` from running. */
+/**
+ * The exit code of the command: that of the service `from`, or else that of the first service to end.
+ * Errors: CLI_NO_CONTAINER if `from` has not run, because another service ended first.
+ */
 function exitCodeOf(from: string | null, firstToEnd: Exit | null, exits: readonly Exit[]): number {
-  // The first exit code counts; the services that were stopped because of it have their own.
   const exit = from === null ? firstToEnd : exits.find((one) => one.service === from);
   if (exit != null || firstToEnd === null) return exit?.exitCode ?? 0;
   throw new AppError({

@@ -149,6 +149,26 @@ describe('how it ends, and its exit code', () => {
     expect((await run(services, ['--exit-code-from', 'side'])).code).toBe(137);
     expect((await run(services, ['--exit-code-from', 'job', '--attach', 'side'])).code).toBe(4);
   });
+  test('--exit-code-from fails if its service has not run, and the hint runs it', async () => {
+    const cwd = world.project({
+      'compose.yaml': `services:
+  early: {image: busybox, command: ['true']}
+  db:
+    image: busybox
+    command: [sleep, '1000']
+    stop_signal: KILL
+    volumes: ['.:/x']
+    healthcheck: {test: test -e /x/ready, interval: 100ms, start_interval: 100ms, start_period: 1m}
+  tests: {image: busybox, command: [sh, -c, exit 4], depends_on: {db: {condition: service_healthy}}}`,
+    });
+    const ran = await world.run(['compose', 'up', '--exit-code-from', 'tests'], { cwd });
+    expect(ran.stderr).toContain('service tests has not run, because early exited first (0)');
+    expect(ran.code).toBe(1);
+    writeFileSync(join(cwd, 'ready'), '');
+    const [, hint = ''] = /hint: .*: flotilla (.*)/.exec(ran.stderr) ?? [];
+    expect((await world.run(hint.split(' '), { cwd })).code).toBe(4);
+    await down(cwd);
+  });
   test('a restarting container does not count as exited', async () => {
     const cwd = world.project({
       'compose.yaml':
