@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { TaskSummary } from '../api/tasks.ts';
 import { formatFlag } from './compose/options.ts';
 import type { CliContext } from './context.ts';
-import { formatRows } from './print/rows.ts';
+import { formatRows, isTableFormat } from './print/rows.ts';
 import { desiredText, taskColumns, taskRows } from './print/task-rows.ts';
 import { collectText } from './filters.ts';
 import type { Filters } from '../docker/filters.ts';
@@ -33,10 +33,12 @@ export function printTasks(
   });
   if (options['quiet'] === true)
     return void context.out.write(shown.map((one) => `${one.id}\n`).join(''));
+  const format = String(options['format']);
   const rows = taskRows(shown, {
     nowMs: context.nowMs(),
     isTruncated: options['trunc'] !== false,
     isResolved: options['resolve'] !== false,
+    isTable: isTableFormat(format),
   });
-  context.out.write(formatRows(String(options['format']), { columns: taskColumns, rows }));
+  context.out.write(formatRows(format, { columns: taskColumns, rows }));
 }

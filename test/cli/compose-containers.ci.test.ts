@@ -205,6 +205,13 @@ test('compose kill stops services permanently, and sends other signals to each c
   expect(await run('kill', 'job')).toEqual({ text: 'no container to kill\n', asked: [] });
 });
 
+test('a template of compose ps can read the published ports', async () => {
+  const template = '{{.Name}}:{{range .Publishers}} {{.PublishedPort}}->{{.TargetPort}}{{end}}';
+  expect((await run('ps', '--format', template, 'web')).text).toBe(
+    'shop-web-1: 8080->80\nshop-web-2: 8081->80\n',
+  );
+});
+
 test('compose ps -a lists a container of `run` with its service', async () => {
   const columns = ['--format', '{{.Name}} {{.Service}}'];
   const names = ['shop-web-1 web', 'shop-web-2 web'];

@@ -111,7 +111,10 @@ test('`node ps` shows what each task is to be, what it is, and why it waits', as
   expect(await run([alone], 'ps', ...columns)).toBe('o0n7gv2q3ipf shop.1\n');
   expect(await run([alone], 'ps', '--no-trunc', ...columns)).toBe('o0n7gv2q3ipfkqzm9bd6hxjyu shop.1\n');
   expect(await run(tasks, 'ps', '--filter', 'desired-state=shutdown', '--format', '{{.Name}}')).toBe(
-    'shop_web.3\n \\_ shop_web.3\n',
+    'shop_web.3\nshop_web.3\n',
+  );
+  expect(await run(tasks.slice(2), 'ps', '--format', 'table {{.Name}}')).toBe(
+    'NAME\nshop_web.3\n \\_ shop_web.3\n',
   );
 });
 
@@ -129,10 +132,10 @@ test('`node ps` shows how earlier containers of a slot ended', async () => {
   expect(await run(tasks, 'ps', '--format', '{{.Name}}: {{.CurrentState}} {{.Error}}')).toBe(
     [
       'shop_web.1: Running 5 minutes ago \n',
-      ' \\_ shop_web.1: Rejected 5 minutes ago "no such image: web:9"\n',
-      ' \\_ shop_web.1: Failed 5 minutes ago "task: non-zero exit (3)"\n',
-      ' \\_ shop_web.1: Complete 5 minutes ago \n',
-      ' \\_ shop_web.1: Shutdown 5 minutes ago \n',
+      'shop_web.1: Rejected 5 minutes ago "no such image: web:9"\n',
+      'shop_web.1: Failed 5 minutes ago "task: non-zero exit (3)"\n',
+      'shop_web.1: Complete 5 minutes ago \n',
+      'shop_web.1: Shutdown 5 minutes ago \n',
     ].join(''),
   );
   expect(await run(tasks, 'ps', '-q', '--filter', 'desired-state=running')).toBe('task1\n');

@@ -53,7 +53,8 @@ export async function ps(
   );
   const shown = ['Name', 'Image', 'Command', 'Service', 'RunningFor', 'Status', 'Ports'];
   const labels = containers.map((one) => one.labels);
-  context.out.write(formatRows(format, { columns: composeColumns, shown, rows, labels }));
+  const details = containers.map((one) => ({ Publishers: publishersOf(one) }));
+  context.out.write(formatRows(format, { columns: composeColumns, shown, rows, details, labels }));
 }
 
 /** A container of `compose run` has a service of its own; it is shown with the one that it was made from. */
@@ -70,13 +71,17 @@ function jsonRow(
     ...containerRow(one, { nowMs, isTruncated: !noTrunc }),
     Command: commandText(one.command, true),
     ExitCode: one.exitCode ?? 0,
-    Publishers: one.ports.map((port) => ({
-      URL: port.hostIp ?? '',
-      TargetPort: port.containerPort,
-      PublishedPort: port.hostPort ?? 0,
-      Protocol: port.protocol,
-    })),
+    Publishers: publishersOf(one),
     Size: '0B',
   };
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function publishersOf({ ports }: ContainerSummary): object[] {
+  return ports.map((port) => ({
+    URL: port.hostIp ?? '',
+    TargetPort: port.containerPort,
+    PublishedPort: port.hostPort ?? 0,
+    Protocol: port.protocol,
+  }));
 }

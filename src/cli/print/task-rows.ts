@@ -21,13 +21,18 @@ const errorLengthMax = 30;
 
 export function taskRows(
   tasks: readonly TaskSummary[],
-  options: { readonly nowMs: number; readonly isTruncated: boolean; readonly isResolved: boolean },
+  options: {
+    readonly nowMs: number;
+    readonly isTruncated: boolean;
+    readonly isResolved: boolean;
+    readonly isTable: boolean;
+  },
 ): Row[] {
   const seen = new Set<string>();
   return tasks.map((task) => {
     const name = slotNameOf(serviceNameOf(task), task.slot);
-    // A slot's previous containers are listed below the current one.
-    const isFormer = seen.has(name);
+    // A table shows the previous containers of a slot as branches of the current one.
+    const isFormer = options.isTable && seen.has(name);
     seen.add(name);
     const error = task.error === null ? exitText(task) : task.error.message;
     return {

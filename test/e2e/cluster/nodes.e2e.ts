@@ -74,7 +74,7 @@ test('containers are distributed, and constraints are respected', async () => {
 test('`service ps` shows why an update failed that was rolled back', async () => {
   // Only the node that creates a container finds out that its image has no such user.
   await machines[0]?.ok(['service', 'update', '--user', 'nosuch', '--detach', 'app_web']);
-  const columns = ['--no-trunc', '--format', '{{.Name}} {{.Image}} {{.CurrentState}} {{.Error}}'];
+  const columns = ['--no-trunc', '--format', 'table {{.Name}} {{.Image}} {{.CurrentState}} {{.Error}}'];
   const rows = await eventually(
     () => rowsOf('service', 'ps', ...columns, 'app_web'),
     // Until the rollback has replaced it, the rejected task is the current one of its slot.
