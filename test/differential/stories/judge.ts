@@ -32,6 +32,8 @@ export type Verdict = {
 /** How long nothing must change before a finding counts, and before a scene counts that only differs from Docker's. */
 const quietMs = { finding: 4000, difference: 800 };
 const settleMs = 20_000;
+/** After a reboot, a service waits this long for a dependency that keeps crashing (`awaitedRestartsMax`). */
+const crashingMs = 15_000;
 /** The exit code of a command that the player has killed. */
 const timedOut = 137;
 
@@ -417,7 +419,11 @@ async function settled(
       !/^(?:reboot|restart-daemon|stack|service)/.test(turn.step);
     const neededMs =
       findings.length > 0 || isStarting ? quietMs.finding : isAlike ? 0 : quietMs.difference;
-    if (performance.now() >= Math.min(changedMs + stretched(neededMs), beganMs + stretched(settleMs)))
-      return { turn, findings };
+    const mayWait =
+      turn.step === 'reboot' &&
+      findings.length > 0 &&
+      containers.some((one) => one.state === 'crashing');
+    const endMs = Math.min(changedMs + stretched(neededMs), beganMs + stretched(settleMs));
+    if (performance.now() >= endMs + (mayWait ? stretched(crashingMs) : 0)) return { turn, findings };
   }
 }

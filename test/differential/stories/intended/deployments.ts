@@ -182,10 +182,14 @@ export const ofDeployments: readonly Intended[] = [
   },
   {
     quote: "A running service that leaves the host's network only keeps its port as `8080:8080`.",
-    explains: (_, { ours, workspace }) =>
-      /NET_PORT_IN_USE: port 8084/.test(ours.stderr) &&
-      JSON.stringify(checkoutOf(workspace).model).includes('"8084:80"') &&
-      ours.before.containers.some((one) => one.pid !== 0 && one.networks.includes('host')),
+    explains: (_, turn) =>
+      /NET_PORT_IN_USE: port 8084/.test(turn.ours.stderr) &&
+      turn.ours.before.containers.some(
+        ({ pid, networks, service }) =>
+          pid !== 0 &&
+          networks.includes('host') &&
+          !JSON.stringify(definitionOf(turn, service)).includes('"8084:8084"'),
+      ),
   },
   {
     quote: 'The port is balanced over the healthy replicas.',
