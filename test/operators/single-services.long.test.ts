@@ -119,3 +119,14 @@ test('a task that has failed for good is no longer meant to run', async () => {
   expect(await run('service ps -q -f desired-state=running task')).toBe('');
   expect(await run("service ps --format '{{.DesiredState}}' task")).toBe('Shutdown');
 });
+
+test('`up` of a service without containers ignores a service that waits for its volumes', async () => {
+  const { run, attempt, write } = await published();
+  const none = { replicas: 0 };
+  const worker = { image, volumes_from: ['web'], deploy: none };
+  write({ web: { image, deploy: none }, worker });
+  await run('compose up -d');
+  expect(await attempt('compose scale worker=1')).toContain('container missing');
+  write({ web: { image, deploy: none, environment: { VERSION: '2' } }, worker });
+  expect(await attempt('compose up -d web')).not.toMatch(/^failed/);
+});

@@ -13,6 +13,19 @@ function hasWaitedForNobody(turn: Turn): boolean {
   );
 }
 
+/** Whether Docker has missed the container of a service, although those that share its volumes are scaled to 0. */
+function hasNobodyToShare({ step, docker, workspace }: Turn): boolean {
+  const [, owner] =
+    /cannot share volume with service (\w+): container missing/.exec(docker.stderr) ?? [];
+  const sharing = Object.entries(checkoutOf(workspace).model.services).filter(([, one]) =>
+    one.volumes_from?.includes(owner),
+  );
+  return (
+    sharing.length > 0 &&
+    sharing.every(([name, one]) => one.deploy?.replicas === 0 || step.includes(`${name}=0`))
+  );
+}
+
 /** Where `down`, `start`, `watch` and the other commands beside `up` differ from Docker on purpose. */
 export const ofCommands: readonly Intended[] = [
   {
@@ -75,6 +88,10 @@ export const ofCommands: readonly Intended[] = [
   {
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: ({ aspect }, turn) => aspect === 'exit' && hasWaitedForNobody(turn),
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: (_, turn) => turn.ours.code === 0 && hasNobodyToShare(turn),
   },
   {
     quote: "Its name begins with the project's.",
