@@ -289,8 +289,8 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   const isScaledDown =
     containersOf(docker.after, service).length < containersOf(docker.before, service).length;
   if (aspect === 'data' && isScaledDown && /^\/anonymous=anonymous [^+/]*$/.test(ours)) return true;
-  // If `run` replaces a dependency, Docker Compose gives it empty anonymous volumes.
-  if (aspect === 'data' && verbOf(step) === 'compose run' && !service.endsWith('/run'))
+  // If `run` or `scale` replaces a container, Docker Compose gives it empty anonymous volumes.
+  if (aspect === 'data' && /^compose (?:run|scale)$/.test(verbOf(step)) && !service.endsWith('/run'))
     return ours.replaceAll(/anonymous data of \w+ from step \d+/g, 'empty') === difference.docker;
   // Docker Compose overlooks that a network has another name, unless the service is on no other one.
   if (aspect === 'networks' && turn.earlier.join().includes('{name: shared}'))
