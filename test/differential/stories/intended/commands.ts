@@ -146,7 +146,12 @@ export const ofCommands: readonly Intended[] = [
   },
   {
     quote: '`flotilla compose up` and `run` warn about a paused container',
-    explains: (_, { ours }) => ours.stderr.includes('stays paused'),
+    // There is nothing to warn of if an edited secret or config has replaced the paused container.
+    explains: (_, { docker, ours }) =>
+      ours.stderr.includes('stays paused') ||
+      (docker.stderr.includes('cannot start a paused container') &&
+        ours.code === 0 &&
+        ours.after.containers.every((one) => one.state !== 'paused')),
   },
   {
     quote: '`flotilla compose start` fails for a named service without containers',
