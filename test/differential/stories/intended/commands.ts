@@ -3,13 +3,19 @@ import { containersOf, definitionOf, serves, servicesIn, type Turn, verbOf } fro
 import { checkoutOf, isEdit, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
-/** Whether Docker's `start` has waited for a failed job, although no service that needs it has a container. */
+/** Whether Docker's `start` has waited for a failed dependency, although no container that needs it is to start. */
 function hasWaitedForNobody(turn: Turn): boolean {
-  const [, job] = /service "(\S+)" didn't complete successfully/.exec(turn.docker.stderr) ?? [];
+  const { stderr, before } = turn.docker;
+  const [, failed] =
+    /service "(\S+)" didn't complete successfully/.exec(stderr) ??
+    /dependency failed to start: container \w+-(\w+)-\d/.exec(stderr) ??
+    [];
   return (
     verbOf(turn.step) === 'compose start' &&
-    job !== undefined &&
-    servicesIn(turn.docker.before).every((one) => !needsOf(definitionOf(turn, one)).includes(job))
+    failed !== undefined &&
+    before.containers.every(
+      (one) => one.state === 'serving' || !needsOf(definitionOf(turn, one.service)).includes(failed),
+    )
   );
 }
 
