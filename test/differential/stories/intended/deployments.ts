@@ -244,7 +244,8 @@ export const ofDeployments: readonly Intended[] = [
         // It may itself have waited for the one that was broken.
         const wasDown =
           isBroken(JSON.stringify(former)) || former.some((one) => one.state === 'created');
-        return wasDown && serves(after, needed);
+        const hasCompleted = containersOf(after, needed).some((one) => one.state === 'completed');
+        return wasDown && (serves(after, needed) || hasCompleted);
       };
       // Tests that have run before wait in their completed container.
       const hasWaited =
