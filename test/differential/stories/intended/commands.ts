@@ -167,6 +167,18 @@ export const ofCommands: readonly Intended[] = [
         docker.stderr.includes('is missing dependency')),
   },
   {
+    quote: '`restart` fails for a container that `up` could not create',
+    explains: ({ aspect }, { step, docker, ours }) => {
+      const [, name] = /^(\S+): error .*: container missing/m.exec(ours.stderr) ?? [];
+      return (
+        aspect === 'exit' &&
+        verbOf(step) === 'compose restart' &&
+        name !== undefined &&
+        docker.before.containers.every((one) => one.name !== name)
+      );
+    },
+  },
+  {
     quote: '`flotilla rm` of one replica of several starts a new one',
     explains: ({ service, aspect }, { ours, earlier }) =>
       ours.stderr.includes('and a new one is created') ||
