@@ -1,6 +1,6 @@
 import type { Outcome } from '../reference.ts';
 import { containersOf, definitionOf, serves, servicesIn, type Turn, verbOf } from '../turn.ts';
-import { checkoutOf, isEdit, needsOf } from '../workspace.ts';
+import { checkoutOf, hasBrokenVersion, isEdit, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
 /** Whether Docker's `start` has waited for a failed dependency, although no container that needs it is to start. */
@@ -54,14 +54,16 @@ export const ofCommands: readonly Intended[] = [
   },
   {
     quote: "`start` and `restart` don't let a new version pass a dependency that has failed.",
-    explains: ({ service }, { step, docker, ours }) => {
+    explains: ({ service }, { step, docker, ours, workspace }) => {
       const variablesOf = ({ before }: Outcome): string =>
         JSON.stringify(containersOf(before, service).map((one) => one.variables));
       return (
         /^(?:compose )?(?:re)?start$/.test(verbOf(step)) &&
         ours.stderr.includes('CLUSTER_DEPENDENCY_FAILED') &&
         (variablesOf(docker) !== variablesOf(ours) ||
-          ours.before.containers.some((one) => one.state === 'created'))
+          ours.before.containers.some((one) => one.state === 'created') ||
+          // Docker could not create the dependency, so neither engine has a container of the new version.
+          (ours.stderr.includes('the last deployment of service') && hasBrokenVersion(workspace)))
       );
     },
   },
