@@ -276,6 +276,12 @@ function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
   if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
     return checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
+  // Docker Compose finds an external volume that the same file defines, if it happens to create that one first.
+  const [, external] = /external volume "app_(\w+)" not found/.exec(turn.ours.stderr) ?? [];
+  if (external !== undefined && !turn.ours.before.volumes.includes(`app_${external}`))
+    return (
+      docker.code === 0 && JSON.stringify(checkoutOf(workspace).model.services).includes(`"${external}:`)
+    );
   // `up` fails for a service that it has just scaled to 0.
   if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
   if (hasMissedNetwork(docker)) return true;
