@@ -69,3 +69,6 @@ export function definitionOf({ workspace }: Turn, service: string): any {
 export function hasMissedNetwork({ stderr }: Outcome): boolean {
   return /namespace path: lstat|network namespace of a non running container/.test(stderr);
 }
+
+/** The exit code of a command that the player has killed. */
+export const timedOut = 137;

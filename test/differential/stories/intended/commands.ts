@@ -1,5 +1,5 @@
 import type { Outcome } from '../reference.ts';
-import { containersOf, definitionOf, serves, servicesIn, type Turn, verbOf } from '../turn.ts';
+import { containersOf, definitionOf, serves, type Turn, verbOf } from '../turn.ts';
 import { checkoutOf, hasBrokenVersion, isEdit, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 

@@ -1,0 +1,82 @@
+import type { Difference } from './differences.ts';
+import {
+  containersOf,
+  definitionOf,
+  hasMissedNetwork,
+  isDeployment,
+  timedOut,
+  type Turn,
+  verbOf,
+} from './turn.ts';
+import { checkoutOf, hasBrokenVersion } from './workspace.ts';
+
+/** Whether a difference is one of Docker's known faults. */
+export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
+  const { aspect, ours, service } = difference;
+  const { step, docker, workspace } = turn;
+  // `scale` and `watch` don't read `env_file`, so they replace a container with one that lacks these variables.
+  const isWithoutFile =
+    /^compose .*(?:scale|watch) |^write /.test(step) && 'env_file' in definitionOf(turn, service);
+  if (
+    isWithoutFile &&
+    aspect === 'variables' &&
+    ours.replaceAll(/ FROM_FILE=\w+/g, '') === difference.docker
+  )
+    return true;
+  if (isWithoutFile && aspect === 'identity' && difference.docker.includes('new')) return true;
+  // Swarm takes a task that is killed soon after an update for a failure of that update.
+  const rollsBack = definitionOf(turn, service).deploy?.update_config?.failure_action === 'rollback';
+  if (
+    rollsBack &&
+    /^(?:end-process|kill|rm) /.test(step) &&
+    (/^(?:variables|files|settings)$/.test(aspect) || (difference.docker === '' && ours === 'serving'))
+  )
+    return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
+  // Swarm removes the networks of a stack some time after `stack rm` has returned.
+  if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
+  if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
+    return ours.replace(/(published=)\d+\/tcp,/, '$1') === difference.docker;
+  // After a failed `up`, the daemon may finish a container that Compose has asked for.
+  if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
+    return containersOf(docker.before, service).length === 0;
+  // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
+  if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
+    return checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
+  // Docker Compose finds an external volume that the same file defines, if it happens to create that one first.
+  const [, external] = /external volume "app_(\w+)" not found/.exec(turn.ours.stderr) ?? [];
+  if (external !== undefined && !turn.ours.before.volumes.includes(`app_${external}`))
+    return (
+      docker.code === 0 && JSON.stringify(checkoutOf(workspace).model.services).includes(`"${external}:`)
+    );
+  // `up` fails for a service that it has just scaled to 0.
+  if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
+  if (hasMissedNetwork(docker)) return true;
+  // Docker's dry run foresees no failure, and has some of its own. The next step shows whether ours was right.
+  if (step.includes('--dry-run'))
+    return (
+      aspect === 'exit' &&
+      (docker.code !== 1 || /No such image|dependency failed to start/.test(docker.stderr))
+    );
+  // If it scales outdated replicas down, Docker Compose may keep the anonymous volume of the last instead of the first.
+  const isScaledDown =
+    containersOf(docker.after, service).length < containersOf(docker.before, service).length;
+  if (aspect === 'data' && isScaledDown && /^\/anonymous=anonymous [^+/]*$/.test(ours)) return true;
+  // If `run` or `scale` replaces a container, Docker Compose gives it empty anonymous volumes.
+  if (aspect === 'data' && /^compose (?:run|scale)$/.test(verbOf(step)) && !service.endsWith('/run'))
+    return ours.replaceAll(/anonymous data of \w+ from step \d+/g, 'empty') === difference.docker;
+  // Docker Compose overlooks that a network has another name, unless the service is on no other one.
+  if (aspect === 'networks' && turn.earlier.join().includes('{name: shared}'))
+    return (
+      ours.includes('shared') && JSON.stringify(checkoutOf(workspace).model.networks).includes('shared')
+    );
+  // `create` overlooks an image that was built again.
+  if (aspect === 'identity' && step.includes(' create') && turn.earlier.join().includes('--no-cache'))
+    return ours.includes('new');
+  // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
+  const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
+  if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
+    return ours === Array(replicas).fill('serving').join(' + ');
+  const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
+  return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
+}
