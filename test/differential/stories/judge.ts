@@ -173,7 +173,10 @@ function followsInterruption(
 function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
   const hasOtherExit = (one: Turn): boolean =>
     differencesOf(one).some(({ aspect }) => aspect === 'exit');
-  const name = /^service .*?(\w+)(?:=\d)?$/.exec(turn.step)?.[1];
+  const [, name] =
+    /^service create .*--name (\w+)/.exec(turn.step) ??
+    /^service .*?(\w+)(?:=\d)?$/.exec(turn.step) ??
+    [];
   if (name === undefined) return false;
   const isDeployed = (one: Turn): boolean => one.step.startsWith('stack deploy') && name !== 'solo';
   const since = former.findLastIndex(
