@@ -271,7 +271,8 @@ function stillServes(turn: Turn): Finding[] {
           one.state === 'serving' &&
           /always|unless-stopped/.test(one.policy) &&
           // A container stays on the node that has its data.
-          (step === 'reboot' || Object.keys(one.data).length === 0),
+          (step === 'reboot' || Object.keys(one.data).length === 0) &&
+          !sharesDataWithFailedVersion(one, before),
       );
     return (
       hasFailed &&
@@ -290,6 +291,13 @@ function stillServes(turn: Turn): Finding[] {
         text: `it has served, and now is ${states.join(' + ') || 'gone'}`,
       };
     });
+}
+
+/** An old version doesn't start again on data that a new one has opened (docs/updates.md). */
+function sharesDataWithFailedVersion({ service, data, variables }: Container, scene: Scene): boolean {
+  const isFailedVersion = (one: Container): boolean =>
+    /crashing|unhealthy|starting/.test(one.state) && !isDeepStrictEqual(one.variables, variables);
+  return containersOf(scene, service).some(isFailedVersion) && Object.keys(data).length > 0;
 }
 
 /** It was asked to stop, or its own new version has failed and must not go back (docs/updates.md). */
