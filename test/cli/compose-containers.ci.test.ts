@@ -210,6 +210,9 @@ test('a template of compose ps can read the published ports', async () => {
   expect((await run('ps', '--format', template, 'web')).text).toBe(
     'shop-web-1: 8080->80\nshop-web-2: 8081->80\n',
   );
+  expect((await run('ps', '--format', `table ${template}`, 'web')).text).toBe(
+    'NAME:\nshop-web-1: 8080->80\nshop-web-2: 8081->80\n',
+  );
 });
 
 test('compose ps -a lists a container of `run` with its service', async () => {

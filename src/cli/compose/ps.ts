@@ -53,8 +53,8 @@ export async function ps(
   );
   const shown = ['Name', 'Image', 'Command', 'Service', 'RunningFor', 'Status', 'Ports'];
   const labels = containers.map((one) => one.labels);
-  const details = containers.map((one) => ({ Publishers: publishersOf(one) }));
-  context.out.write(formatRows(format, { columns: composeColumns, shown, rows, details, labels }));
+  const lists = { Publishers: containers.map(publishersOf) };
+  context.out.write(formatRows(format, { columns: composeColumns, shown, rows, lists, labels }));
 }
 
 /** A container of `compose run` has a service of its own; it is shown with the one that it was made from. */

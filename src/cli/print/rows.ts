@@ -10,8 +10,8 @@ export type RowsOptions = {
   /** The fields of the default table; absent: all. */
   readonly shown?: readonly string[];
   readonly rows: readonly Row[];
-  /** The fields of each row that are no text. Only templates see them. */
-  readonly details?: readonly object[];
+  /** The fields that are lists, with one list for each row. Only templates see them. */
+  readonly lists?: Readonly<Record<string, readonly (readonly object[])[]>>;
   /** The labels of each row, for `{{.Label "name"}}`. */
   readonly labels?: readonly Labels[];
 };
@@ -25,7 +25,7 @@ type Labels = Readonly<Record<string, string>>;
  */
 export function formatRows(
   format: string,
-  { columns, shown = Object.keys(columns), rows, details, labels }: RowsOptions,
+  { columns, shown = Object.keys(columns), rows, lists = {}, labels }: RowsOptions,
 ): string {
   // A shell passes `\t` on unchanged.
   const requested = format.trim().replace(/\\t/g, '\t').replace(/\\n/g, '\n');
@@ -38,11 +38,19 @@ export function formatRows(
   if (requested === 'json') return rows.map((row) => `${JSON.stringify(sorted(row))}\n`).join('');
   const isTable = isTableFormat(requested);
   const template = compileTemplate(isTable ? requested.slice('table'.length).trim() : requested);
+  const listsAt = (index: number | null): object =>
+    Object.fromEntries(
+      Object.entries(lists).map(([field, all]) => [field, index === null ? [] : all[index]]),
+    );
   const texts = rows.map((row, index) =>
-    template({ ...row, ...details?.[index] }, undefined, methodsOf(labels?.[index])),
+    template({ ...row, ...listsAt(index) }, undefined, methodsOf(labels?.[index])),
   );
   if (!isTable) return texts.map((text) => `${text}\n`).join('');
-  const headers = template(columns, undefined, labels === undefined ? {} : { Label: headerOfLabel });
+  const headers = template(
+    { ...columns, ...listsAt(null) },
+    undefined,
+    labels === undefined ? {} : { Label: headerOfLabel },
+  );
   return formatTable(
     headers.split('\t'),
     texts.map((text) => text.split('\t')),
@@ -51,7 +59,7 @@ export function formatRows(
 
 /** Whether a `--format` prints a table, with a header and aligned columns. */
 export function isTableFormat(format: string): boolean {
-  return /^\s*(?:$|table(?:\s|$))/.test(format);
+  return /^\s*(?:$|table(?:\s|\\[tn]|$))/.test(format);
 }
 
 /** The list as the options of a command ask: by `--format`, or with `--quiet` only the field `key` of each row. */

@@ -1,4 +1,5 @@
 import type { Difference } from './differences.ts';
+import { isUntouched } from './intended/rule.ts';
 import {
   containersOf,
   definitionOf,
@@ -45,10 +46,11 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
   // Docker Compose finds an external volume that the same file defines, if it happens to create that one first.
   const [, external] = /external volume "app_(\w+)" not found/.exec(turn.ours.stderr) ?? [];
-  if (external !== undefined && !turn.ours.before.volumes.includes(`app_${external}`))
-    return (
-      docker.code === 0 && JSON.stringify(checkoutOf(workspace).model.services).includes(`"${external}:`)
-    );
+  const isDefined =
+    external !== undefined &&
+    !turn.ours.before.volumes.includes(`app_${external}`) &&
+    JSON.stringify(checkoutOf(workspace).model.services).includes(`"${external}:`);
+  if (isDefined && (aspect === 'exit' || isUntouched(turn.ours, service))) return true;
   // `up` fails for a service that it has just scaled to 0.
   if (isDeployment(turn) && docker.stderr.includes('has no container to start')) return true;
   if (hasMissedNetwork(docker)) return true;

@@ -180,7 +180,10 @@ function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
   if (name === undefined) return false;
   const isDeployed = (one: Turn): boolean => one.step.startsWith('stack deploy') && name !== 'solo';
   const since = former.findLastIndex(
-    (one) => isDeployed(one) && one.docker.code === 0 && one.ours.code === 0,
+    (one) =>
+      (isDeployed(one) || one.step === `service rm ${name}`) &&
+      one.docker.code === 0 &&
+      one.ours.code === 0,
   );
   return former
     .slice(since + 1)

@@ -272,7 +272,7 @@ function stillServes(turn: Turn): Finding[] {
           /always|unless-stopped/.test(one.policy) &&
           // A container stays on the node that has its data.
           (step === 'reboot' || Object.keys(one.data).length === 0) &&
-          !sharesDataWithFailedVersion(one, before),
+          !isOldOnOpenedData(turn, one),
       );
     return (
       hasFailed &&
@@ -294,10 +294,16 @@ function stillServes(turn: Turn): Finding[] {
 }
 
 /** An old version doesn't start again on data that a new one has opened (docs/updates.md). */
-function sharesDataWithFailedVersion({ service, data, variables }: Container, scene: Scene): boolean {
-  const isFailedVersion = (one: Container): boolean =>
-    /crashing|unhealthy|starting/.test(one.state) && !isDeepStrictEqual(one.variables, variables);
-  return containersOf(scene, service).some(isFailedVersion) && Object.keys(data).length > 0;
+function isOldOnOpenedData(turn: Turn, { service, variables }: Container): boolean {
+  const isOfBrokenVersion = (one: Container): boolean =>
+    isBroken(JSON.stringify(one.variables)) && !isDeepStrictEqual(one.variables, variables);
+  const { volumes = [], deploy } = definitionOf(turn, service);
+  return (
+    volumes.some((one: unknown) => typeof one === 'string' && !one.endsWith(':ro')) &&
+    deploy?.update_config?.failure_action !== 'rollback' &&
+    containersOf(turn.ours.before, service).some(isOfBrokenVersion) &&
+    containersOf(turn.ours.after, service).every(isOfBrokenVersion)
+  );
 }
 
 /** It was asked to stop, or its own new version has failed and must not go back (docs/updates.md). */

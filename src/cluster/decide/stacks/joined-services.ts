@@ -12,9 +12,10 @@ export function joinedServices(view: View, projectName: string, changes: readonl
     changes.flatMap((change) => {
       if (change.kind !== 'put' || change.object.kind !== 'service') return [];
       const next = change.object;
-      if (next.replicas === 0) return [];
       const tasks = tasksOfService(view, next.id);
-      return tasks.length === 0 || tasks.some((task) => !isCurrent(task, next)) ? [next.name] : [];
+      const isReplaced =
+        tasks.length === 0 ? next.replicas > 0 : tasks.some((task) => !isCurrent(task, next));
+      return isReplaced ? [next.name] : [];
     }),
   );
   if (replaced.size === 0) return [];

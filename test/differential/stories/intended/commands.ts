@@ -1,9 +1,10 @@
 import type { Outcome } from '../reference.ts';
-import { containersOf, definitionOf, serves, type Turn, verbOf } from '../turn.ts';
-import { checkoutOf, hasBrokenVersion, isEdit, needsOf } from '../workspace.ts';
+import type { Container } from '../scene.ts';
+import { containersOf, definitionOf, isDeployment, serves, type Turn, verbOf } from '../turn.ts';
+import { checkoutOf, isEdit, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
-/** Whether Docker's `start` has waited for a failed dependency, although no container that needs it is to start. */
+/** Whether Docker's `start` has waited for a failed dependency, although all that need it run, or have no container. */
 function hasWaitedForNobody(turn: Turn): boolean {
   const { stderr, before } = turn.docker;
   const [, failed] =
@@ -19,17 +20,23 @@ function hasWaitedForNobody(turn: Turn): boolean {
   );
 }
 
-/** Whether Docker has missed the container of a service, although those that share its volumes are scaled to 0. */
+/** Whether Docker has refused to share the volumes of a service without containers, although nothing would mount them. */
 function hasNobodyToShare({ step, docker, workspace }: Turn): boolean {
   const [, owner] =
     /cannot share volume with service (\w+): container missing/.exec(docker.stderr) ?? [];
-  const sharing = Object.entries(checkoutOf(workspace).model.services).filter(([, one]) =>
-    one.volumes_from?.includes(owner),
-  );
-  return (
-    sharing.length > 0 &&
-    sharing.every(([name, one]) => one.deploy?.replicas === 0 || step.includes(`${name}=0`))
-  );
+  const replicas = Object.entries(checkoutOf(workspace).model.services)
+    .filter(([, one]) => one.volumes_from?.includes(owner))
+    .map(([name, one]) => Number(new RegExp(` ${name}=(\\d)`).exec(step)?.[1] ?? one.deploy?.replicas));
+  return verbOf(step) !== 'compose run' && replicas.length > 0 && replicas.every((one) => one === 0);
+}
+
+/** Whether a deployment has left this service waiting for a broken one, of which Docker has created no container. */
+function isHeldByUncreated(service: string, turn: Turn): boolean {
+  const [, name] = /the last deployment of service (\w+)/.exec(turn.ours.stderr) ?? [];
+  if (name === undefined) return false;
+  const { services } = checkoutOf(turn.workspace).model;
+  const isAffected = service === '' || needsOf(definitionOf(turn, service)).includes(name);
+  return isAffected && services[name]?.cpuset === '0-999';
 }
 
 /** Where `down`, `start`, `watch` and the other commands beside `up` differ from Docker on purpose. */
@@ -54,7 +61,8 @@ export const ofCommands: readonly Intended[] = [
   },
   {
     quote: "`start` and `restart` don't let a new version pass a dependency that has failed.",
-    explains: ({ service }, { step, docker, ours, workspace }) => {
+    explains: ({ service }, turn) => {
+      const { step, docker, ours } = turn;
       const variablesOf = ({ before }: Outcome): string =>
         JSON.stringify(containersOf(before, service).map((one) => one.variables));
       return (
@@ -62,8 +70,7 @@ export const ofCommands: readonly Intended[] = [
         ours.stderr.includes('CLUSTER_DEPENDENCY_FAILED') &&
         (variablesOf(docker) !== variablesOf(ours) ||
           ours.before.containers.some((one) => one.state === 'created') ||
-          // Docker could not create the dependency, so neither engine has a container of the new version.
-          (ours.stderr.includes('the last deployment of service') && hasBrokenVersion(workspace)))
+          isHeldByUncreated(service, turn))
       );
     },
   },
@@ -99,7 +106,12 @@ export const ofCommands: readonly Intended[] = [
   },
   {
     quote: 'Some harmless calls that Docker refuses succeed',
-    explains: (_, turn) => turn.ours.code === 0 && hasNobodyToShare(turn),
+    explains: ({ aspect, service }, turn) =>
+      turn.ours.code === 0 &&
+      hasNobodyToShare(turn) &&
+      (aspect === 'exit' ||
+        isUntouched(turn.docker, service) ||
+        containersOf(turn.docker.after, service).every((one) => one.state === 'created')),
   },
   {
     quote: "Its name begins with the project's.",
@@ -154,12 +166,23 @@ export const ofCommands: readonly Intended[] = [
   },
   {
     quote: '`flotilla compose up` and `run` warn about a paused container',
-    // There is nothing to warn of if an edited secret or config has replaced the paused container.
-    explains: (_, { docker, ours }) =>
-      ours.stderr.includes('stays paused') ||
-      (docker.stderr.includes('cannot start a paused container') &&
-        ours.code === 0 &&
-        ours.after.containers.every((one) => one.state !== 'paused')),
+    explains: (_, { ours }) => ours.stderr.includes('stays paused'),
+  },
+  {
+    // Docker Compose keeps such a container, and then fails because it is paused.
+    quote: 'A container is also replaced if the content of a secret, a config',
+    explains: (_, turn) => {
+      const { before, after, code } = turn.ours;
+      const isReplaced = ({ id, service }: Container): boolean =>
+        serves(after, service) && after.containers.every((one) => one.id !== id);
+      return (
+        isDeployment(turn) &&
+        code === 0 &&
+        turn.docker.stderr.includes('cannot start a paused container') &&
+        hasEdited(turn, /^write (?:token|settings)/) &&
+        before.containers.filter((one) => one.state === 'paused').every(isReplaced)
+      );
+    },
   },
   {
     quote: '`flotilla compose start` fails for a named service without containers',
@@ -169,7 +192,7 @@ export const ofCommands: readonly Intended[] = [
         docker.stderr.includes('is missing dependency')),
   },
   {
-    quote: '`restart` fails for a container that `up` could not create',
+    quote: 'If `up` could not create a container',
     explains: ({ aspect }, { step, docker, ours }) => {
       const [, name] = /^(\S+): error .*: container missing/m.exec(ours.stderr) ?? [];
       return (

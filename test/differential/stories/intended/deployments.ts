@@ -182,13 +182,14 @@ export const ofDeployments: readonly Intended[] = [
   },
   {
     quote: "A running service that leaves the host's network only keeps its port as `8080:8080`.",
-    explains: (_, turn) =>
+    explains: (one, turn) =>
       /NET_PORT_IN_USE: port 8084/.test(turn.ours.stderr) &&
+      (one.aspect === 'exit' || isUntouched(turn.ours, one.service)) &&
       turn.ours.before.containers.some(
         ({ pid, networks, service }) =>
           pid !== 0 &&
           networks.includes('host') &&
-          !JSON.stringify(definitionOf(turn, service)).includes('"8084:8084"'),
+          !/"8084:8084"|"network_mode":"host"/.test(JSON.stringify(definitionOf(turn, service))),
       ),
   },
   {
@@ -244,7 +245,10 @@ export const ofDeployments: readonly Intended[] = [
         // It may itself have waited for the one that was broken.
         const wasDown =
           isBroken(JSON.stringify(former)) || former.some((one) => one.state === 'created');
-        const hasCompleted = containersOf(after, needed).some((one) => one.state === 'completed');
+        const hasCompleted =
+          !isUntouched(turn.ours, needed) &&
+          containersOf(after, needed).every((one) => one.state === 'completed') &&
+          containersOf(after, needed).length > 0;
         return wasDown && (serves(after, needed) || hasCompleted);
       };
       // Tests that have run before wait in their completed container.
