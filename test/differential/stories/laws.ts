@@ -298,11 +298,15 @@ function isOldOnOpenedData(turn: Turn, { service, variables }: Container): boole
   const isOfBrokenVersion = (one: Container): boolean =>
     isBroken(JSON.stringify(one.variables)) && !isDeepStrictEqual(one.variables, variables);
   const { volumes = [], deploy } = definitionOf(turn, service);
+  const [before, after] = [turn.ours.before, turn.ours.after].map(({ containers }) =>
+    containers.filter((one) => one.service === service),
+  );
   return (
     volumes.some((one: unknown) => typeof one === 'string' && !one.endsWith(':ro')) &&
     deploy?.update_config?.failure_action !== 'rollback' &&
-    containersOf(turn.ours.before, service).some(isOfBrokenVersion) &&
-    containersOf(turn.ours.after, service).every(isOfBrokenVersion)
+    before.some(isOfBrokenVersion) &&
+    after.length > 0 &&
+    after.every(isOfBrokenVersion)
   );
 }
 
