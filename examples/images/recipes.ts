@@ -283,7 +283,8 @@ function node(): Recipe {
       'lts',
       'slim',
       'lts-slim',
-      // The examples of earlier releases ask for this tag.
+      // The examples and the generated files of earlier releases ask for these tags.
+      '24',
       '24-slim',
       ...versionTags(version, ['', '-slim', ...suiteTags(suite, ['', '-slim']).map((one) => `-${one}`)]),
     ],
