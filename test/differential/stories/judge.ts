@@ -148,6 +148,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !isFaultOfDocker(one, turn) &&
       !(hasParted && /^(?:volumes|data)$/.test(one.aspect)) &&
       !followsReplacement(one, turn, former) &&
+      !undoesOwnUpdate(one, turn, former) &&
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
@@ -191,6 +192,26 @@ function followsRefusal(turn: Turn, former: readonly Turn[]): boolean {
       (one) =>
         hasOtherExit(one) && (isDeployed(one) || new RegExp(`^service .* ${name}\\b`).test(one.step)),
     );
+}
+
+/** Whether `stack deploy` replaces a container because it takes back an update that only Flotilla has accepted. */
+function undoesOwnUpdate(
+  { aspect, service, ours }: Difference,
+  { step }: Turn,
+  former: readonly Turn[],
+): boolean {
+  const isOwnUpdate = (one: Turn): boolean =>
+    verbOf(one.step) === 'service update' &&
+    one.step.endsWith(` ${service}`) &&
+    one.docker.code !== 0 &&
+    one.ours.code === 0;
+  const since = former.findLastIndex((one) => verbOf(one.step) === 'stack deploy');
+  return (
+    aspect === 'identity' &&
+    ours.includes('new') &&
+    verbOf(step) === 'stack deploy' &&
+    former.slice(since + 1).some(isOwnUpdate)
+  );
 }
 
 /**
