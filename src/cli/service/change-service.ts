@@ -110,15 +110,18 @@ async function withChange(
   return { spec: changed, version: summary.version, hasChange };
 }
 
-/** Lets a service whose image was built pull another one, unless that one has been built on the server, too. */
+/** Lets a service with `build` pull the image of `--image`, unless that has been built on the server. */
 async function withPullOf(
   spec: Service,
   image: string | null,
   client: Client<unknown>,
 ): Promise<Service> {
   const { pull_policy: policy, ...pulling } = spec;
-  if (policy !== 'build' || image === null || image === spec.image) return spec;
-  return isOnlyOnServer(image, await imageOnServer(image, { client })) ? spec : pulling;
+  if (policy !== 'build' || image === null) return spec;
+  const found = await imageOnServer(image, { client });
+  // Another manager may have built the present image.
+  const isBuilt = found === null ? image === spec.image : isOnlyOnServer(image, found);
+  return isBuilt ? spec : pulling;
 }
 
 /** Stores a definition, with the user's logins for its image, and follows the change. */
