@@ -27,10 +27,11 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   if (isWithoutFile && aspect === 'identity' && difference.docker.includes('new')) return true;
   // Swarm takes a task that is killed soon after an update for a failure of that update.
   const rollsBack = definitionOf(turn, service).deploy?.update_config?.failure_action === 'rollback';
+  const hasKeptReplicas = ours !== '' && ours === serving(containersOf(docker.before, service).length);
   if (
     rollsBack &&
     /^(?:end-process|kill|rm) /.test(step) &&
-    (/^(?:variables|files|settings)$/.test(aspect) || (difference.docker === '' && ours === 'serving'))
+    (/^(?:variables|files|settings)$/.test(aspect) || (aspect === 'state' && hasKeptReplicas))
   )
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
@@ -78,7 +79,12 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
   const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
   if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
-    return ours === Array(replicas).fill('serving').join(' + ');
+    return ours === serving(replicas);
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
+}
+
+/** The state of a service that has this many working containers. */
+function serving(count: number): string {
+  return Array(count).fill('serving').join(' + ');
 }

@@ -1,3 +1,4 @@
+import type { Difference } from '../differences.ts';
 import type { Outcome } from '../reference.ts';
 import type { Container } from '../scene.ts';
 import {
@@ -22,6 +23,10 @@ function hasLostSyncedFiles(turn: Turn, service: string): boolean {
 
 function withoutSecrets(files: string): string {
   return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
+}
+
+function differsInHostName({ docker, ours }: Difference): boolean {
+  return docker.replaceAll(/hostname=box| /g, '') === ours.replaceAll(/hostname=box| /g, '');
 }
 
 /** Where the result of `compose up` or of another deployment differs from Docker on purpose. */
@@ -159,13 +164,16 @@ export const ofDeployments: readonly Intended[] = [
   },
   {
     quote: 'it also replaces those that share its network',
-    explains: ({ aspect, service }, turn) => {
+    explains: (one, turn) => {
+      const { aspect, service } = one;
       const { network_mode, volumes_from } = definitionOf(turn, service);
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
-      // A new container lacks the files that `watch` has copied into the former one.
+      // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
       const isOfReplacement =
-        aspect === 'identity' || (aspect === 'files' && isUntouched(turn.docker, service));
+        aspect === 'identity' ||
+        ((aspect === 'files' || (aspect === 'settings' && differsInHostName(one))) &&
+          isUntouched(turn.docker, service));
       return isOfReplacement && needsOf({ network_mode, volumes_from }).some(isRenewed);
     },
   },
