@@ -120,8 +120,10 @@ const agent = await Agent.start({
   session,
   facts: { ...node, address: '198.51.100.1' },
   defer: (callback) => void setImmediate(callback),
-  hostResolvConf: 'nameserver 1.1.1.1\n',
-  hostsFileOfHost: '127.0.0.1 localhost\n',
+  hostNames: () => ({
+    hostResolvConf: 'nameserver 1.1.1.1\n',
+    hostsFileOfHost: '127.0.0.1 localhost\n',
+  }),
   dataDir: `${folder}/data`,
   runDir: `${folder}/run`,
   requestImage: null,

@@ -44,7 +44,8 @@ function scene(name: string, setting: Setting, measure: (site: Site) => Promise<
     try {
       if (balancer !== undefined) startBalancer(balancer, nodes);
       await deploy(nodes, setting);
-      watch = await startWatch({ ...lab, machines: balancer ? [balancer] : nodes }, nodes[0]);
+      const visited = { ...lab, machines: balancer ? [balancer] : nodes };
+      watch = await startWatch(visited, nodes[0], { hasDns: false });
       await eventually(
         () => watch?.visits.slice(-18).filter(isServed).length,
         (count) => count === 18,
