@@ -42,9 +42,16 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // After a failed `up`, the daemon may finish a container that Compose has asked for.
   if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
     return containersOf(docker.before, service).length === 0;
+  const areTestsRestarted = checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
   // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
   if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
-    return checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
+    return areTestsRestarted;
+  // On both engines, tests that have passed may be restarted before the command stops them.
+  const hasPassed = step.includes('--exit-code-from tests') && turn.ours.code === 0;
+  if (hasPassed && areTestsRestarted && aspect === 'state' && service.endsWith('_tests'))
+    return (
+      !hasBrokenVersion(workspace) && [difference.docker, ours].sort().join() === 'completed,stopped'
+    );
   // Docker Compose finds an external volume that the same file defines, if it happens to create that one first.
   const [, external] = /external volume "app_(\w+)" not found/.exec(turn.ours.stderr) ?? [];
   const isDefined =

@@ -152,7 +152,6 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
-      !followsRestartOfTests(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
   );
 }
@@ -233,16 +232,6 @@ function followsReboot({ aspect, docker, service }: Difference, { step, earlier 
   const isSecond = step === `end-process @${service}` && earlier.includes(step);
   const hasRebooted = earlier.lastIndexOf('reboot') > earlier.indexOf(step);
   return aspect === 'state' && docker === 'stopped' && isSecond && hasRebooted;
-}
-
-/** Whether the policy of completed tests has started them again on only one engine, before the command stopped them. */
-function followsRestartOfTests({ aspect, docker, ours, service }: Difference, turn: Turn): boolean {
-  return (
-    aspect === 'state' &&
-    [docker, ours].sort().join() === 'completed,stopped' &&
-    turn.step.includes(`--exit-code-from ${service.replace(/^[^_]+_/, '')}`) &&
-    definitionOf(turn, service).restart === 'unless-stopped'
-  );
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */

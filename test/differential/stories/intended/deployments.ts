@@ -25,8 +25,16 @@ function withoutSecrets(files: string): string {
   return files.replace(/\/(?:run\/secrets\/token|settings)=\w+| /g, '');
 }
 
-function differsInHostName({ docker, ours }: Difference): boolean {
-  return docker.replaceAll(/hostname=box| /g, '') === ours.replaceAll(/hostname=box| /g, '');
+/** Whether the settings only differ in a host name that comes from the service whose network is shared. */
+function followsHostName({ aspect, docker, ours, service }: Difference, turn: Turn): boolean {
+  const [owner] = needsOf({ network_mode: definitionOf(turn, service).network_mode });
+  if (aspect !== 'settings' || owner === undefined) return false;
+  const hostNameOf = (name: string): string | undefined =>
+    containersOf(turn.ours.after, name)[0]?.settings['hostname'];
+  return (
+    hostNameOf(service) === hostNameOf(service.replace(/_.*/, `_${owner}`)) &&
+    docker.replaceAll(/hostname=box| /g, '') === ours.replaceAll(/hostname=box| /g, '')
+  );
 }
 
 /** Where the result of `compose up` or of another deployment differs from Docker on purpose. */
@@ -172,8 +180,7 @@ export const ofDeployments: readonly Intended[] = [
       // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
       const isOfReplacement =
         aspect === 'identity' ||
-        ((aspect === 'files' || (aspect === 'settings' && differsInHostName(one))) &&
-          isUntouched(turn.docker, service));
+        ((aspect === 'files' || followsHostName(one, turn)) && isUntouched(turn.docker, service));
       return isOfReplacement && needsOf({ network_mode, volumes_from }).some(isRenewed);
     },
   },
