@@ -295,6 +295,20 @@ export const ofDeployments: readonly Intended[] = [
       definitionOf(turn, service).depends_on?.init?.restart === true,
   },
   {
+    quote: 'A `deploy.restart_policy` without a `condition` restarts the container',
+    explains: ({ aspect, docker, ours, service }, turn) => {
+      const policy = definitionOf(turn, service).deploy?.restart_policy;
+      return (
+        aspect === 'state' &&
+        policy !== undefined &&
+        policy.condition === undefined &&
+        !service.endsWith('/run') &&
+        ours.includes('crashing') &&
+        docker === ours.replaceAll('crashing', 'stopped')
+      );
+    },
+  },
+  {
     quote: 'A service that loses its last network is cut off',
     explains: ({ aspect, docker, ours }) => aspect === 'networks' && docker === '' && ours === 'none',
   },
