@@ -3,6 +3,10 @@ import { containersOf, definitionOf, isDeployment, serves, wasScaled } from '../
 import { notedImage } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
+function changesPlacement(step: string): boolean {
+  return /--(?:constraint|placement-pref|replicas-max)/.test(step);
+}
+
 /** Where `stack` and `service` differ from Swarm on purpose. */
 export const ofStacks: readonly Intended[] = [
   {
@@ -93,10 +97,18 @@ export const ofStacks: readonly Intended[] = [
     quote: 'A change of `placement` replaces the containers',
     // Swarm then also keeps them for the next change of a port.
     explains: ({ aspect }, { step, earlier }) =>
+      aspect === 'identity' && (step.includes('--publish') ? earlier : [step]).some(changesPlacement),
+  },
+  {
+    quote: 'A change of `placement` replaces the containers',
+    // The next deployment, or a rollback, takes such a change back.
+    explains: ({ aspect, docker, service }, { step, earlier }) =>
       aspect === 'identity' &&
-      (step.includes('--publish') ? earlier : [step]).some((one) =>
-        /--(?:constraint|placement-pref|replicas-max)/.test(one),
-      ),
+      !docker.includes('new') &&
+      /^stack deploy|rollback/.test(step) &&
+      earlier
+        .slice(earlier.findLastIndex((one) => one.startsWith('stack deploy')) + 1)
+        .some((one) => changesPlacement(one) && one.endsWith(` ${service}`)),
   },
   {
     quote: 'A missing external volume is an error.',
