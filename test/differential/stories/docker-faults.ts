@@ -1,15 +1,17 @@
 import type { Difference } from './differences.ts';
 import { isUntouched } from './intended/rule.ts';
+import type { Container } from './scene.ts';
 import {
   containersOf,
   definitionOf,
   hasMissedNetwork,
   isDeployment,
+  servicesIn,
   timedOut,
   type Turn,
   verbOf,
 } from './turn.ts';
-import { checkoutOf, hasBrokenVersion } from './workspace.ts';
+import { checkoutOf, hasBrokenVersion, isBroken } from './workspace.ts';
 
 /** Whether a difference is one of Docker's known faults. */
 export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
@@ -36,6 +38,16 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
+  if (/^(?:exit|volumes)$/.test(aspect) && isHeldByRemovedTasks(turn)) return true;
+  // On a busy machine, the health check of a sound task can time out.
+  const isMisjudged = docker.after.containers.some(
+    (one) =>
+      one.service === service &&
+      one.isTask &&
+      one.state === 'unhealthy' &&
+      !isBroken(JSON.stringify(one)),
+  );
+  if (aspect === 'state' && isMisjudged) return !hasBrokenVersion(workspace) && ours !== '';
   // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
   if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
     return ours.replace(/(published=)\d+\/tcp,/, '$1') === difference.docker;
@@ -89,6 +101,15 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return ours === serving(replicas);
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
+}
+
+/** Whether Swarm has refused to remove a volume, because it keeps the containers of a removed service for a while. */
+function isHeldByRemovedTasks({ docker, ours }: Turn): boolean {
+  const [, ids = ''] = /volume is in use - \[(.*)\]/.exec(docker.stderr) ?? [];
+  const holders = docker.before.containers.filter((one) => ids.includes(one.id));
+  const isLeftOver = ({ isTask, pid, service }: Container): boolean =>
+    isTask && pid === 0 && !servicesIn(ours.before).includes(service);
+  return holders.length > 0 && holders.every(isLeftOver);
 }
 
 /** The state of a service that has this many working containers. */

@@ -102,7 +102,20 @@ function isComparable(turn: Turn): boolean {
   const hasOtherPast =
     /rollback|^(?:secret|config) rm/.test(turn.step) &&
     turn.earlier.some((one) => /^compose (?:up|down)/.test(one));
-  return !isComposeOnStack(turn) && !hasOtherPast && !/^(?:reboot|interrupt )/.test(turn.step);
+  return (
+    !isComposeOnStack(turn) &&
+    !hasOtherPast &&
+    !endsFormerTask(turn) &&
+    !/^(?:reboot|interrupt )/.test(turn.step)
+  );
+}
+
+/** Whether the step ends a container that is still a task in Swarm, while `compose up` has taken over our stack. */
+function endsFormerTask({ step, earlier, docker, ours }: Turn): boolean {
+  const [, service] = /^(?:end-process|kill|stop|rm) .*@(\w+)$/.exec(step) ?? [];
+  const hasTask = ({ before }: Outcome): boolean =>
+    containersOf(before, service).some((one) => one.isTask);
+  return earlier.some((one) => one.startsWith('compose up')) && hasTask(docker) && !hasTask(ours);
 }
 
 function isComposeOnStack({ step, earlier }: Turn): boolean {
