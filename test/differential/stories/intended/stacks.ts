@@ -111,6 +111,15 @@ export const ofStacks: readonly Intended[] = [
         .some((one) => changesPlacement(one) && one.endsWith(` ${service}`)),
   },
   {
+    // So it is a change to publish the same port on all addresses.
+    quote: "`network_mode` and a port's `host_ip`",
+    explains: ({ aspect, docker, service }, turn) => {
+      const [, port] = /--publish-add (\S+)/.exec(turn.step) ?? [];
+      const { ports = [] } = definitionOf(turn, service);
+      return aspect === 'identity' && !docker.includes('new') && ports.includes(`127.0.0.1:${port}`);
+    },
+  },
+  {
     quote: 'A missing external volume is an error.',
     explains: (_, { step, ours }) =>
       step.startsWith('stack ') && ours.stderr.includes('CLUSTER_VOLUME_NOT_FOUND'),
