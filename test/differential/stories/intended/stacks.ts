@@ -1,10 +1,16 @@
 import type { Scene } from '../scene.ts';
-import { containersOf, definitionOf, isDeployment, serves, wasScaled } from '../turn.ts';
+import { containersOf, definitionOf, isDeployment, serves, type Turn, wasScaled } from '../turn.ts';
 import { notedImage } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
 function changesPlacement(step: string): boolean {
   return /--(?:constraint|placement-pref|replicas-max)/.test(step);
+}
+
+/** The steps since the last deployment, if this one is a deployment or a rollback, and so may take them back. */
+function undoneBy({ step, earlier }: Turn): readonly string[] {
+  const since = earlier.findLastIndex((one) => one.startsWith('stack deploy'));
+  return /^stack deploy|rollback/.test(step) ? earlier.slice(since + 1) : [];
 }
 
 /** Where `stack` and `service` differ from Swarm on purpose. */
@@ -102,21 +108,23 @@ export const ofStacks: readonly Intended[] = [
   {
     quote: 'A change of `placement` replaces the containers',
     // The next deployment, or a rollback, takes such a change back.
-    explains: ({ aspect, docker, service }, { step, earlier }) =>
+    explains: ({ aspect, docker, service }, turn) =>
       aspect === 'identity' &&
       !docker.includes('new') &&
-      /^stack deploy|rollback/.test(step) &&
-      earlier
-        .slice(earlier.findLastIndex((one) => one.startsWith('stack deploy')) + 1)
-        .some((one) => changesPlacement(one) && one.endsWith(` ${service}`)),
+      undoneBy(turn).some((one) => changesPlacement(one) && one.endsWith(` ${service}`)),
   },
   {
-    // So it is a change to publish the same port on all addresses.
+    // So it is a change to publish the same port on all addresses, and to take that back.
     quote: "`network_mode` and a port's `host_ip`",
     explains: ({ aspect, docker, service }, turn) => {
-      const [, port] = /--publish-add (\S+)/.exec(turn.step) ?? [];
+      const steps = [...undoneBy(turn), turn.step];
+      const added = steps.map((one) => new RegExp(`--publish-add (\\S+) ${service}$`).exec(one)?.[1]);
       const { ports = [] } = definitionOf(turn, service);
-      return aspect === 'identity' && !docker.includes('new') && ports.includes(`127.0.0.1:${port}`);
+      return (
+        aspect === 'identity' &&
+        !docker.includes('new') &&
+        added.some((port) => ports.includes(`127.0.0.1:${port}`))
+      );
     },
   },
   {
