@@ -54,6 +54,16 @@ test('a variable without a value is passed on from the environment, if it is set
   expect(environment).toEqual({ HOME: '/root', EMPTY: '' });
 });
 
+test.for([
+  ['publish', '8080:80', '8080:80/udp'],
+  ['mount', 'src=data,dst=/data', 'src=cache,dst=/cache'],
+  ['secret', 'token', 'key'],
+  ['config', 'settings', 'rules'],
+])('`--%s-add` of what the service already has changes nothing', ([name, first, second]) => {
+  const known = read(bare, false, [`--${name}`, first, `--${name}`, second]);
+  expect(read(known, true, [`--${name}-add`, first])).toEqual(known);
+});
+
 test('`service update` adds, replaces and removes items, and keeps everything else', () => {
   const known: Service = {
     ...bare,

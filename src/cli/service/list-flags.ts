@@ -1,3 +1,4 @@
+import { isEqual } from '../../base/record.ts';
 import type { Port, Service, ServiceNetwork } from '../../model/project.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
@@ -72,7 +73,8 @@ export const listFlags: readonly ListFlag[] = [
     add: (values, { volumes = [] }, { cwd }) => {
       const added = values.map((one) => longMount(one, cwd));
       const targets = added.map((one) => one.target);
-      return { volumes: [...volumes.filter((one) => !targets.includes(one.target)), ...added] };
+      const kept = volumes.filter((one) => !targets.includes(one.target));
+      return { volumes: unlessReordered(volumes, [...kept, ...added]) };
     },
     remove: (targets, { volumes = [] }) => ({
       volumes: volumes.filter((one) => !targets.includes(one.target ?? '')),
@@ -97,7 +99,8 @@ export const listFlags: readonly ListFlag[] = [
       const textOf = ({ published = '', target, protocol = 'tcp', mode = 'ingress' }: Port): string =>
         `${published}:${target}/${protocol}/${mode}`;
       const texts = new Set(added.map(textOf));
-      return { ports: withLastTargets([...ports.filter((one) => !texts.has(textOf(one))), ...added]) };
+      const kept = ports.filter((one) => !texts.has(textOf(one)));
+      return { ports: unlessReordered(ports, withLastTargets([...kept, ...added])) };
     },
     remove: (values, { ports = [] }) => {
       const gone = values.flatMap((one) => portsNamedBy(one, ports));
@@ -168,8 +171,9 @@ function files(name: 'secret' | 'config', key: 'secrets' | 'configs'): ListFlag 
     add: (values, service) => {
       const added = values.map((one) => fileOf(name, one));
       const paths = added.map((one) => filePathOf(name, one));
-      const kept = (service[key] ?? []).filter((one) => !paths.includes(filePathOf(name, one)));
-      return { [key]: [...kept, ...added] };
+      const known = service[key] ?? [];
+      const kept = known.filter((one) => !paths.includes(filePathOf(name, one)));
+      return { [key]: unlessReordered(known, [...kept, ...added]) };
     },
     remove: (names, service) => ({
       [key]: (service[key] ?? []).filter((one) => !names.includes(one.source ?? '')),
@@ -202,6 +206,12 @@ function placement<Value>(
     add: change((known, given) => [...known, ...given]),
     remove: change((known, given) => known.filter((one) => !given.some((other) => isSame(one, other)))),
   };
+}
+
+/** Returns `known` if `next` has the same entries, because another order would replace the containers. */
+function unlessReordered<Entry>(known: readonly Entry[], next: readonly Entry[]): readonly Entry[] {
+  const hasAll = known.every((one) => next.some((other) => isEqual(one, other)));
+  return hasAll && next.length === known.length ? known : next;
 }
 
 function without<Value>(
