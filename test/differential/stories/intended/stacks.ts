@@ -1,4 +1,4 @@
-import type { Scene } from '../scene.ts';
+import type { Container, Scene } from '../scene.ts';
 import { containersOf, definitionOf, isDeployment, serves, type Turn, wasScaled } from '../turn.ts';
 import { notedImage } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
@@ -55,6 +55,22 @@ export const ofStacks: readonly Intended[] = [
       /^(?:stack deploy|service update)/.test(step) &&
       (earlier.includes(`stop @${service}`) ||
         (earlier.includes(`kill @${service}`) && earlier.join().includes('condition: none'))),
+  },
+  {
+    quote: 'Scaling down keeps the containers with the lowest numbers.',
+    explains: ({ aspect, service, docker }, { ours }) => {
+      const [before, after] = [ours.before, ours.after].map(({ containers }) =>
+        containers.filter((one) => one.service === service),
+      );
+      const hasStartedAgain = ({ id }: Container): boolean =>
+        before.some((one) => one.id === id && one.state === 'stopped');
+      return (
+        aspect === 'identity' &&
+        !docker.includes('new') &&
+        after.length < before.length &&
+        after.some(hasStartedAgain)
+      );
+    },
   },
   {
     quote: 'A new container keeps the anonymous volumes of the one that it replaces.',
