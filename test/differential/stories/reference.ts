@@ -6,6 +6,7 @@ import { pauseSince, stretched } from './load.ts';
 import { Player, type Result } from './player.ts';
 import type { Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
+import { isBroken } from './workspace.ts';
 
 /** What a step has done on one engine. */
 export type Outcome = Result & { readonly before: Scene; readonly after: Scene };
@@ -68,7 +69,10 @@ async function sceneAtRest(
       continue;
     }
     const scene = await player.look();
-    const isStarting = scene.containers.some((one) => one.state === 'starting' && !one.isTask);
+    // Swarm starts new tasks of a broken version for ever.
+    const isStarting = scene.containers.some(
+      (one) => one.state === 'starting' && !(one.isTask && isBroken(JSON.stringify(one))),
+    );
     calm = isStarting ? 0 : calm + 1;
     if (calm === 2 || isLate()) return scene;
   }
