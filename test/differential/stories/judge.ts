@@ -105,17 +105,15 @@ function isComparable(turn: Turn): boolean {
   return (
     !isComposeOnStack(turn) &&
     !hasOtherPast &&
-    !endsFormerTask(turn) &&
+    (!isStackTakenOver(turn) || turn.step.startsWith('stack ')) &&
     !/^(?:reboot|interrupt )/.test(turn.step)
   );
 }
 
-/** Whether the step ends a container that is still a task in Swarm, while `compose up` has taken over our stack. */
-function endsFormerTask({ step, earlier, docker, ours }: Turn): boolean {
-  const [, service] = /^(?:end-process|kill|stop|rm) .*@(\w+)$/.exec(step) ?? [];
-  const hasTask = ({ before }: Outcome): boolean =>
-    containersOf(before, service).some((one) => one.isTask);
-  return earlier.some((one) => one.startsWith('compose up')) && hasTask(docker) && !hasTask(ours);
+/** Whether `compose up` or `down` has changed the stack since its last deployment, which it only does in Flotilla. */
+function isStackTakenOver({ earlier }: Turn): boolean {
+  const since = earlier.findLastIndex((one) => one.startsWith('stack deploy'));
+  return since >= 0 && earlier.slice(since).some((one) => /^compose (?:up|down)/.test(one));
 }
 
 function isComposeOnStack({ step, earlier }: Turn): boolean {
