@@ -105,6 +105,25 @@ export const ofStacks: readonly Intended[] = [
       / solo\b/.test(step) && /CLUSTER_(?:SECRET|CONFIG)_NOT_FOUND/.test(ours.stderr),
   },
   {
+    // So a service of `service create` that has asked for one doesn't keep it from being removed.
+    quote: 'The secrets and configs of a stack belong to it.',
+    explains: ({ aspect }, { step, docker, ours }) =>
+      aspect === 'exit' &&
+      /^(?:secret|config) rm/.test(step) &&
+      docker.stderr.trim().endsWith('in use by the following service: solo') &&
+      containersOf(ours.before, 'solo').every(
+        ({ files }) => !((step.startsWith('secret') ? '/run/secrets/token' : '/settings') in files),
+      ),
+  },
+  {
+    quote: '`stack deploy` applies a new subnet to an existing network',
+    explains: ({ aspect, service }, turn) =>
+      turn.step.startsWith('stack deploy') &&
+      turn.ours.stderr.includes('CLUSTER_SUBNET_OVERLAP') &&
+      hasEdited(turn, /^declare networks.*subnet/) &&
+      (aspect === 'exit' || isUntouched(turn.ours, service)),
+  },
+  {
     // Swarm refuses that, depending on the order of the services.
     quote: 'If a published port passes to another service or address',
     explains: (_, { docker, ours }) =>
