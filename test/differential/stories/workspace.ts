@@ -126,6 +126,8 @@ function completed(name: string, services: any): any {
     services[name];
   const isThere = (reference: string): boolean => {
     const other = services[reference.replace('service:', '')];
+    // A renamed service may have taken the name that it refers to.
+    if (other === services[name]) return false;
     return other !== undefined && (other.profiles === undefined || rest.profiles !== undefined);
   };
   const shared = network_mode && isThere(network_mode) ? network_mode : undefined;
