@@ -64,6 +64,12 @@ test.for([
   expect(read(known, true, [`--${name}-add`, first])).toEqual(known);
 });
 
+test('a port that the service has twice does not hide a new one', () => {
+  const known = read(bare, false, ['-p', '8080:80', '-p', '8080:80']);
+  const { ports } = read(known, true, ['--publish-add', '8080:80', '--publish-add', '9090:90']);
+  expect(ports.map((one) => one.published)).toEqual(['8080', '9090']);
+});
+
 test('`service update` adds, replaces and removes items, and keeps everything else', () => {
   const known: Service = {
     ...bare,

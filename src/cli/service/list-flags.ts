@@ -210,8 +210,10 @@ function placement<Value>(
 
 /** Returns `known` if `next` has the same entries, because another order would replace the containers. */
 function unlessReordered<Entry>(known: readonly Entry[], next: readonly Entry[]): readonly Entry[] {
-  const hasAll = known.every((one) => next.some((other) => isEqual(one, other)));
-  return hasAll && next.length === known.length ? known : next;
+  const isIn = (list: readonly Entry[], one: Entry): boolean =>
+    list.some((other) => isEqual(one, other));
+  const isSame = [...known, ...next].every((one) => isIn(known, one) && isIn(next, one));
+  return isSame ? known : next;
 }
 
 function without<Value>(
