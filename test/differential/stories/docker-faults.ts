@@ -38,16 +38,17 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return /^(?:stack deploy|service update)/.test(turn.earlier.at(-1) ?? '');
   // Swarm removes the networks of a stack some time after `stack rm` has returned.
   if (/failed to create service \w+: .*network \w+ not found/.test(docker.stderr)) return true;
-  if (/^(?:exit|volumes)$/.test(aspect) && isHeldByRemovedTasks(turn)) return true;
+  if (isHeldByRemovedTasks(turn) && aspect === 'exit') return true;
+  if (isHeldByRemovedTasks(turn) && aspect === 'volumes')
+    return (
+      ours === docker.after.volumes.filter((one) => !docker.stderr.includes(`remove ${one}:`)).join()
+    );
   // On a busy machine, the health check of a sound task can time out.
-  const isMisjudged = docker.after.containers.some(
-    (one) =>
-      one.service === service &&
-      one.isTask &&
-      one.state === 'unhealthy' &&
-      !isBroken(JSON.stringify(one)),
+  const tasks = docker.after.containers.filter(
+    (one) => one.service === service && one.isTask && one.pid !== 0,
   );
-  if (aspect === 'state' && isMisjudged) return !hasBrokenVersion(workspace) && ours !== '';
+  if (aspect === 'state' && !hasBrokenVersion(workspace) && tasks.some(isSoundButUnhealthy))
+    return ours === serving(tasks.length);
   // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
   if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
     return ours.replace(/(published=)\d+\/tcp,/, '$1') === difference.docker;
@@ -110,6 +111,10 @@ function isHeldByRemovedTasks({ docker, ours }: Turn): boolean {
   const isLeftOver = ({ isTask, pid, service }: Container): boolean =>
     isTask && pid === 0 && !servicesIn(ours.before).includes(service);
   return holders.length > 0 && holders.every(isLeftOver);
+}
+
+function isSoundButUnhealthy(container: Container): boolean {
+  return container.state === 'unhealthy' && !isBroken(JSON.stringify(container));
 }
 
 /** The state of a service that has this many working containers. */

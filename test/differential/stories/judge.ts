@@ -99,21 +99,23 @@ function isSame(one: Finding, other: Finding): boolean {
 /** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
 function isComparable(turn: Turn): boolean {
   // After such a command, the services also have another history, and other secrets and configs.
-  const hasOtherPast =
-    /rollback|^(?:secret|config) rm/.test(turn.step) &&
-    turn.earlier.some((one) => /^compose (?:up|down)/.test(one));
+  const hasOtherPast = /rollback|^(?:secret|config) rm/.test(turn.step) && turn.earlier.some(isUpOrDown);
   return (
     !isComposeOnStack(turn) &&
     !hasOtherPast &&
-    (!isStackTakenOver(turn) || turn.step.startsWith('stack ')) &&
+    !usesChangedStack(turn) &&
     !/^(?:reboot|interrupt )/.test(turn.step)
   );
 }
 
-/** Whether `compose up` or `down` has changed the stack since its last deployment, which it only does in Flotilla. */
-function isStackTakenOver({ earlier }: Turn): boolean {
+/** Whether the step uses a stack that `compose up` or `down` has changed, which they only do in Flotilla. */
+function usesChangedStack({ step, earlier }: Turn): boolean {
   const since = earlier.findLastIndex((one) => one.startsWith('stack deploy'));
-  return since >= 0 && earlier.slice(since).some((one) => /^compose (?:up|down)/.test(one));
+  return /(?:app|other)_/.test(step) && since >= 0 && earlier.slice(since).some(isUpOrDown);
+}
+
+function isUpOrDown(step: Step): boolean {
+  return /^compose (?:up|down)$/.test(verbOf(step)) && !step.includes('--dry-run');
 }
 
 function isComposeOnStack({ step, earlier }: Turn): boolean {

@@ -1,16 +1,23 @@
 import type { Container, Scene } from '../scene.ts';
 import { containersOf, definitionOf, isDeployment, serves, type Turn, wasScaled } from '../turn.ts';
-import { notedImage } from '../workspace.ts';
+import { notedImage, projectOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
 function changesPlacement(step: string): boolean {
   return /--(?:constraint|placement-pref|replicas-max)/.test(step);
 }
 
-/** The steps since the last deployment, if this one is a deployment or a rollback, and so may take them back. */
-function undoneBy({ step, earlier }: Turn): readonly string[] {
-  const since = earlier.findLastIndex((one) => one.startsWith('stack deploy'));
-  return /^stack deploy|rollback/.test(step) ? earlier.slice(since + 1) : [];
+/** The service's updates since the last deployment. */
+function updatesOf({ earlier }: Turn, service: string): readonly string[] {
+  return earlier
+    .slice(earlier.findLastIndex((one) => one.startsWith('stack deploy')) + 1)
+    .filter((one) => one.startsWith('service update') && one.endsWith(` ${service}`));
+}
+
+/** A deployment takes back all of these updates, and a rollback only the last one. */
+function undoneBy(turn: Turn, service: string): readonly string[] {
+  if (turn.step.startsWith('stack deploy')) return updatesOf(turn, service);
+  return turn.step.includes('rollback') ? updatesOf(turn, service).slice(-1) : [];
 }
 
 /** Where `stack` and `service` differ from Swarm on purpose. */
@@ -62,13 +69,14 @@ export const ofStacks: readonly Intended[] = [
       const [before, after] = [ours.before, ours.after].map(({ containers }) =>
         containers.filter((one) => one.service === service),
       );
-      const hasStartedAgain = ({ id }: Container): boolean =>
-        before.some((one) => one.id === id && one.state === 'stopped');
+      const isKept = ({ id, isTask, startedAt }: Container): boolean =>
+        isTask &&
+        before.some((one) => one.id === id && (one.state === 'stopped' || one.startedAt === startedAt));
       return (
         aspect === 'identity' &&
         !docker.includes('new') &&
         after.length < before.length &&
-        after.some(hasStartedAgain)
+        after.every(isKept)
       );
     },
   },
@@ -105,23 +113,26 @@ export const ofStacks: readonly Intended[] = [
       / solo\b/.test(step) && /CLUSTER_(?:SECRET|CONFIG)_NOT_FOUND/.test(ours.stderr),
   },
   {
-    // So a service of `service create` that has asked for one doesn't keep it from being removed.
+    // Only Swarm has given the stack's secret or config to `solo`, which now keeps it from being removed.
     quote: 'The secrets and configs of a stack belong to it.',
-    explains: ({ aspect }, { step, docker, ours }) =>
+    explains: ({ aspect }, { step, earlier, docker }) =>
       aspect === 'exit' &&
       /^(?:secret|config) rm/.test(step) &&
       docker.stderr.trim().endsWith('in use by the following service: solo') &&
-      containersOf(ours.before, 'solo').every(
-        ({ files }) => !((step.startsWith('secret') ? '/run/secrets/token' : '/settings') in files),
-      ),
+      !earlier.some((one) => one.startsWith(step.replace(' rm ', ' create '))),
   },
   {
     quote: '`stack deploy` applies a new subnet to an existing network',
-    explains: ({ aspect, service }, turn) =>
-      turn.step.startsWith('stack deploy') &&
-      turn.ours.stderr.includes('CLUSTER_SUBNET_OVERLAP') &&
-      hasEdited(turn, /^declare networks.*subnet/) &&
-      (aspect === 'exit' || isUntouched(turn.ours, service)),
+    explains: ({ aspect, service }, turn) => {
+      const [, owner] = /CLUSTER_SUBNET_OVERLAP: .* of network ([^_]+)_/.exec(turn.ours.stderr) ?? [];
+      return (
+        turn.step.startsWith('stack deploy') &&
+        owner !== undefined &&
+        owner !== projectOf(turn.workspace) &&
+        hasEdited(turn, /^declare networks.*subnet/) &&
+        (aspect === 'exit' || isUntouched(turn.ours, service))
+      );
+    },
   },
   {
     // Swarm refuses that, depending on the order of the services.
@@ -142,23 +153,22 @@ export const ofStacks: readonly Intended[] = [
   },
   {
     quote: 'A change of `placement` replaces the containers',
-    // The next deployment, or a rollback, takes such a change back.
     explains: ({ aspect, docker, service }, turn) =>
       aspect === 'identity' &&
       !docker.includes('new') &&
-      undoneBy(turn).some((one) => changesPlacement(one) && one.endsWith(` ${service}`)),
+      undoneBy(turn, service).some((one) => changesPlacement(one) && !one.includes('-rm ')),
   },
   {
-    // So it is a change to publish the same port on all addresses, and to take that back.
-    quote: "`network_mode` and a port's `host_ip`",
+    quote: '`--publish-add 8080:80` opens that port on all addresses.',
     explains: ({ aspect, docker, service }, turn) => {
-      const steps = [...undoneBy(turn), turn.step];
-      const added = steps.map((one) => new RegExp(`--publish-add (\\S+) ${service}$`).exec(one)?.[1]);
       const { ports = [] } = definitionOf(turn, service);
+      const opensPort = (step: string): boolean =>
+        ports.includes(`127.0.0.1:${/--publish-add (\S+)/.exec(step)?.[1]}`);
+      const isFirst = opensPort(turn.step) && !updatesOf(turn, service).some(opensPort);
       return (
         aspect === 'identity' &&
         !docker.includes('new') &&
-        added.some((port) => ports.includes(`127.0.0.1:${port}`))
+        (isFirst || undoneBy(turn, service).some(opensPort))
       );
     },
   },
