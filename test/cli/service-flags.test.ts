@@ -59,9 +59,22 @@ test.for([
   ['mount', 'src=data,dst=/data', 'src=cache,dst=/cache'],
   ['secret', 'token', 'key'],
   ['config', 'settings', 'rules'],
+  ['constraint', 'node.role==worker', 'node.labels.disk==ssd'],
+  ['placement-pref', 'spread=node.labels.zone', 'spread=node.labels.rack'],
 ])('`--%s-add` of what the service already has changes nothing', ([name, first, second]) => {
   const known = read(bare, false, [`--${name}`, first, `--${name}`, second]);
   expect(read(known, true, [`--${name}-add`, first])).toEqual(known);
+});
+
+test.for([
+  ['publish', '80', '8080:80', '9090:90'],
+  ['mount', '/data', 'src=data,dst=/data', 'src=cache,dst=/cache'],
+  ['secret', 'token', 'token', 'key'],
+  ['config', 'settings', 'settings', 'rules'],
+])('`--%s-rm` changes nothing if the same entry is added again', ([name, gone, first, second]) => {
+  const known = read(bare, false, [`--${name}`, first, `--${name}`, second]);
+  expect(read(known, true, [`--${name}-rm`, gone, `--${name}-add`, first])).toEqual(known);
+  expect(read(known, true, [`--${name}-rm`, gone])).not.toEqual(known);
 });
 
 test('a port that the service has twice does not hide a new one', () => {

@@ -74,7 +74,7 @@ export const listFlags: readonly ListFlag[] = [
       const added = values.map((one) => longMount(one, cwd));
       const targets = added.map((one) => one.target);
       const kept = volumes.filter((one) => !targets.includes(one.target));
-      return { volumes: unlessReordered(volumes, [...kept, ...added]) };
+      return { volumes: [...kept, ...added] };
     },
     remove: (targets, { volumes = [] }) => ({
       volumes: volumes.filter((one) => !targets.includes(one.target ?? '')),
@@ -100,7 +100,7 @@ export const listFlags: readonly ListFlag[] = [
         `${published}:${target}/${protocol}/${mode}`;
       const texts = new Set(added.map(textOf));
       const kept = ports.filter((one) => !texts.has(textOf(one)));
-      return { ports: unlessReordered(ports, withLastTargets([...kept, ...added])) };
+      return { ports: withLastTargets([...kept, ...added]) };
     },
     remove: (values, { ports = [] }) => {
       const gone = values.flatMap((one) => portsNamedBy(one, ports));
@@ -171,9 +171,8 @@ function files(name: 'secret' | 'config', key: 'secrets' | 'configs'): ListFlag 
     add: (values, service) => {
       const added = values.map((one) => fileOf(name, one));
       const paths = added.map((one) => filePathOf(name, one));
-      const known = service[key] ?? [];
-      const kept = known.filter((one) => !paths.includes(filePathOf(name, one)));
-      return { [key]: unlessReordered(known, [...kept, ...added]) };
+      const kept = (service[key] ?? []).filter((one) => !paths.includes(filePathOf(name, one)));
+      return { [key]: [...kept, ...added] };
     },
     remove: (names, service) => ({
       [key]: (service[key] ?? []).filter((one) => !names.includes(one.source ?? '')),
@@ -198,22 +197,15 @@ function placement<Value>(
         deploy: { ...deploy, placement: list.length === 0 ? others : { ...others, [key]: list } },
       };
     };
-  const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+  const except = (list: readonly unknown[], others: readonly unknown[]): readonly unknown[] =>
+    list.filter((one) => !others.some((other) => isEqual(one, other)));
   return {
     name,
     value: 'list',
     about,
-    add: change((known, given) => [...known, ...given]),
-    remove: change((known, given) => known.filter((one) => !given.some((other) => isSame(one, other)))),
+    add: change((known, given) => [...known, ...except(given, known)]),
+    remove: change(except),
   };
-}
-
-/** Returns `known` if `next` has the same entries, because another order would replace the containers. */
-function unlessReordered<Entry>(known: readonly Entry[], next: readonly Entry[]): readonly Entry[] {
-  const isIn = (list: readonly Entry[], one: Entry): boolean =>
-    list.some((other) => isEqual(one, other));
-  const isSame = [...known, ...next].every((one) => isIn(known, one) && isIn(next, one));
-  return isSame ? known : next;
 }
 
 function without<Value>(

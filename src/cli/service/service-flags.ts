@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { isEqual } from '../../base/record.ts';
 import { optionKey } from '../option-key.ts';
 import type { Service } from '../../model/project.ts';
 import { textList } from '../compose/options.ts';
@@ -93,6 +94,7 @@ export function withFlags(
   const logOptions = textList(options['logOpt']);
   return {
     ...next,
+    ...listsToKeep(service, next),
     ...capabilitiesWith(next, { cap_add, cap_drop }),
     ...(logOptions.length === 0
       ? {}
@@ -103,6 +105,16 @@ export function withFlags(
           },
         }),
   };
+}
+
+/** The lists that the flags have only put in another order, which would replace the containers for nothing. */
+function listsToKeep(known: Service, next: Service): Partial<Service> {
+  const hasAll = (list: readonly unknown[] = [], entries: readonly unknown[] = []): boolean =>
+    entries.every((one) => list.some((other) => isEqual(one, other)));
+  const keys = (['volumes', 'ports', 'secrets', 'configs'] as const).filter(
+    (key) => key in known && hasAll(known[key], next[key]) && hasAll(next[key], known[key]),
+  );
+  return Object.fromEntries(keys.map((key) => [key, known[key]]));
 }
 
 /** `-u, --user <string>` → `user`. */
