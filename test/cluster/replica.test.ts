@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decideRestart } from '../../src/cluster/decide/commands.ts';
+import { decideRestart, decideScale } from '../../src/cluster/decide/commands.ts';
 import { assignedTask } from '../../src/cluster/view/assignment.ts';
 import { decideContainerUpdate } from '../../src/cluster/decide/container-update.ts';
 import { decideReplica, type ReplicaCommand } from '../../src/cluster/decide/replica.ts';
@@ -150,4 +150,19 @@ test('`up --no-recreate` keeps the definition of such a container if it has data
   up(world, { image: 'db:1', volumes });
   up(world, { image: 'db:2', volumes }, { noRecreate: true });
   expect(allOf(world.view, 'service')[0]?.spec.image).toBe('db:1');
+});
+
+test.for([
+  ['healthy', ['shop-web-1']],
+  ['unhealthy', ['shop-web-1']],
+  ['starting', ['shop-web-1', 'shop-web-2']],
+] as const)('scaling down to a stopped replica that is then %s leaves %s', ([health, left]) => {
+  const world = new World();
+  world.behaviours['web'] = { health: 'healthy' };
+  up(world, { image: 'web', healthcheck: { test: ['CMD', 'true'] }, scale: 2 });
+  command(world, 1, 'stop');
+  world.behaviours['web/1'] = { health };
+  world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { web: 1 } }));
+  world.settle();
+  expect(tasks(world).map((one) => one.containerName)).toEqual(left);
 });

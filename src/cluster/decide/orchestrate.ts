@@ -106,15 +106,15 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
   );
 }
 
-/** Whether a surplus container has to go on serving, because those that stay are still in their first start. */
+/** Whether a surplus container has to go on serving, because all that stay are still starting. */
 function standsIn(service: ServiceObject, task: TaskObject, slots: readonly FilledSlot[]): boolean {
   if (service.desired !== 'running' || !isCurrent(task, service) || !isReady(task, service))
     return false;
-  const isStarting = ({ desired, status }: TaskObject): boolean =>
+  const isStarting = ({ desired, status, wokenRunMs }: TaskObject): boolean =>
     desired !== 'stopped' &&
     status.error === null &&
     status.restarts === 0 &&
-    (status.startedMs === null || status.health === 'starting');
+    (status.startedMs === null || status.startedMs === wokenRunMs || status.health === 'starting');
   return (
     slots.length > 0 &&
     slots.every(({ tasks }) => tasks.every((one) => isLeaving(one) || isStarting(one)))
