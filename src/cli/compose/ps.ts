@@ -18,7 +18,11 @@ export async function ps(
   const format = text(options['format']) ?? 'table';
   const filters = readFilters(options['filter'], ['status']);
   filters.add('status', textList(options['status']));
-  filters.checkOneOf('status', containerStates);
+  // As in Docker Compose, an unknown status such as `stopped` matches nothing.
+  for (const status of filters.values('status').filter((one) => !containerStates.includes(one)))
+    await context.err.write(
+      `warning: no container can have the status "${status}"; use one of ${containerStates.join(', ')}\n`,
+    );
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   await checkServices(client, project, services);

@@ -55,6 +55,11 @@ test('ps: the fields of Docker Compose, and all filters', async () => {
       .sort(),
   ).toEqual(['job', 'web']);
   expect((await ps('--filter', 'status=exited')).map((row) => row.Service)).toEqual(['job']);
+  expect(await world.run(['compose', 'ps', '-q', '--filter', 'status=stopped'], { cwd })).toMatchObject({
+    code: 0,
+    stdout: '',
+    stderr: expect.stringContaining('no container can have the status "stopped"'),
+  });
   expect(
     (await world.run(['compose', 'ps', '--filter', 'name=x', '--filter', 'status=running'], { cwd }))
       .code,
