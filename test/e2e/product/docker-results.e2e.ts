@@ -263,6 +263,26 @@ test('a script that adds a replica and removes the old one keeps the site up', a
   }
 }, 180_000);
 
+test('a stack serves while it is scaled down to a replica that was stopped', async () => {
+  const app = checkout('fewer', {
+    'compose.yaml': `services:
+  web:
+    image: busybox
+    stop_signal: KILL
+    command: [sh, -c, 'sleep 3; echo web >/home/index.html; exec httpd -f -h /home']
+    healthcheck: {test: wget -qO- http://127.0.0.1, interval: 200ms, retries: 100}
+    deploy: {replicas: 2}
+  client: {${idle}}`,
+  });
+  await app.ok('stack deploy --detach=false -c compose.yaml fewer');
+  await app.ok('stop fewer-web-1');
+  await app.ok('service scale -d fewer_web=1');
+  const answer = () => app.ok('exec fewer-client-1 wget -qO- http://web');
+  const names = () => app.ok('ps -a --filter name=fewer-web --format {{.Names}}');
+  while ((await names()) !== 'fewer-web-1') expect(await answer()).toBe('web');
+  expect(await answer()).toBe('web');
+}, 120_000);
+
 test('`exec`, hooks and checks end although they leave a process behind, and a slow reader gets all', async () => {
   const hook = "post_start: [{command: [sh, -c, 'sleep 1d &']}]";
   const check = "healthcheck: {test: 'sleep 1d &', interval: 1s, timeout: 10s, retries: 1}";
