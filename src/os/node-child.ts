@@ -24,15 +24,24 @@ export type NodeChild = {
 /** What `onEnd` reports for a child that has exceeded `heapBytesMax`. */
 export const outOfHeap = 'out of memory';
 
+type WorkerOptions = {
+  readonly heapBytesMax?: number;
+  /** Whether it may call `gc`. */
+  readonly canCollect?: boolean;
+};
+
 /** Its stderr goes to ours; it does not inherit our environment and descriptors. */
 export function startWorker(
   name: WorkerName,
-  { heapBytesMax }: { readonly heapBytesMax?: number } = {},
+  { heapBytesMax, canCollect = false }: WorkerOptions = {},
 ): NodeChild {
   const isLimited = heapBytesMax !== undefined;
   const child = fork(workerUrl(name), [], {
     execPath: process.execPath,
-    execArgv: isLimited ? [`--max-old-space-size=${Math.floor(heapBytesMax / 2 ** 20)}`] : [],
+    execArgv: [
+      ...(isLimited ? [`--max-old-space-size=${Math.floor(heapBytesMax / 2 ** 20)}`] : []),
+      ...(canCollect ? ['--expose-gc'] : []),
+    ],
     env: {},
     cwd: '/',
     stdio: ['ignore', 'ignore', isLimited ? 'pipe' : 'inherit', 'ipc'],

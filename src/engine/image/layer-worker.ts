@@ -43,7 +43,6 @@ async function work(job: JsonRecord): Promise<void> {
 }
 
 async function factsOf(job: JsonRecord): Promise<LayerFacts> {
-  const onProgress = (readBytes: number): void => report({ kind: 'progress', readBytes });
   const kind = textIn(job, 'kind');
   if (kind === 'unpack')
     return await unpackLayer(unpackJob(job), {
@@ -70,6 +69,15 @@ async function factsOf(job: JsonRecord): Promise<LayerFacts> {
     },
     onProgress,
   );
+}
+
+/**
+ * Reports the progress, and frees the buffers that have been written. Node.js would wait until 64 MB of them are dead,
+ * so six of these processes could fill a small server.
+ */
+function onProgress(readBytes: number): void {
+  report({ kind: 'progress', readBytes });
+  globalThis.gc?.({ type: 'minor' });
 }
 
 function unpackJob(job: JsonRecord): UnpackJob {
