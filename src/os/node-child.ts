@@ -26,21 +26,20 @@ export const outOfHeap = 'out of memory';
 
 type WorkerOptions = {
   readonly heapBytesMax?: number;
-  /** Whether it may call `gc`. */
-  readonly canCollect?: boolean;
+  readonly canCollectGarbage?: boolean;
 };
 
 /** Its stderr goes to ours; it does not inherit our environment and descriptors. */
 export function startWorker(
   name: WorkerName,
-  { heapBytesMax, canCollect = false }: WorkerOptions = {},
+  { heapBytesMax, canCollectGarbage = false }: WorkerOptions = {},
 ): NodeChild {
   const isLimited = heapBytesMax !== undefined;
   const child = fork(workerUrl(name), [], {
     execPath: process.execPath,
     execArgv: [
       ...(isLimited ? [`--max-old-space-size=${Math.floor(heapBytesMax / 2 ** 20)}`] : []),
-      ...(canCollect ? ['--expose-gc'] : []),
+      ...(canCollectGarbage ? ['--expose-gc'] : []),
     ],
     env: {},
     cwd: '/',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { decideRestart, decideScale } from '../../src/cluster/decide/commands.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
 import { assignedTask } from '../../src/cluster/view/assignment.ts';
 import { decideContainerUpdate } from '../../src/cluster/decide/container-update.ts';
 import { decideReplica, type ReplicaCommand } from '../../src/cluster/decide/replica.ts';
@@ -11,7 +12,7 @@ import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import type { DeploymentOptions } from '../../src/model/deployment.ts';
 import type { Service } from '../../src/model/project.ts';
 import { fc } from '../property.ts';
-import { deployment, service, World } from './world.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
 
 function up(world: World, web: Partial<Service>, options: Partial<DeploymentOptions> = {}): World {
   world.up(deployment({ web: service(web) }, { options }));
@@ -165,4 +166,38 @@ test.for([
   world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { web: 1 } }));
   world.settle();
   expect(tasks(world).map((one) => one.containerName)).toEqual(left);
+});
+
+test('a surplus replica also serves for a stopped one that has crashed before', () => {
+  const world = up(new World(), { scale: 2 });
+  command(world, 1, 'stop');
+  const stopped = world.task('shop-web-1');
+  world.decide(() => [patch(stopped, { status: { ...stopped.status, restarts: 1 } })]);
+  world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { web: 1 } }));
+  world.settle();
+  expect(world.log.slice(-3)).toEqual([
+    'shop-web-1 started',
+    'shop-web-2 stopped',
+    'shop-web-2 removed',
+  ]);
+});
+
+test('a surplus replica on a lost node is not kept for a stopped one', () => {
+  const world = new World();
+  world.join('node2');
+  world.connectNetworks();
+  const web = service({ scale: 2, depends_on: dependsOn({ db: 'service_healthy' }) });
+  world.behaviours['db'] = { health: 'healthy' };
+  world.up(deployment({ web, db: service({ healthcheck: { test: ['CMD', 'true'] } }) }));
+  world.settle();
+  command(world, 1, 'stop');
+  world.behaviours['db'] = { health: 'starting' };
+  world.settle();
+  world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { web: 1 } }));
+  world.settle();
+  const { id, nodeId, desired } = world.task('shop-web-2');
+  expect(desired).toBe('running');
+  world.cut(nodeId);
+  world.settle();
+  expect(tasks(world).filter((one) => one.id === id && one.desired === 'running')).toEqual([]);
 });

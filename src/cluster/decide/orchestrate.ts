@@ -15,7 +15,7 @@ import {
   wantedSlots,
 } from './facts.ts';
 import { dependentsToRestart, fillSlot } from './fill-slot.ts';
-import { isToMove } from './relocate.ts';
+import { isOutOfReach, isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, nameOf, slotsOf } from './slots.ts';
 import { endLending } from './updates/lent-routes.ts';
@@ -107,14 +107,18 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
 }
 
 /** Whether a surplus container has to go on serving, because all that stay are still starting. */
-function standsIn(service: ServiceObject, task: TaskObject, slots: readonly FilledSlot[]): boolean {
-  if (service.desired !== 'running' || !isCurrent(task, service) || !isReady(task, service))
-    return false;
+function standsIn(
+  { view, service }: ServiceContext,
+  task: TaskObject,
+  slots: readonly FilledSlot[],
+): boolean {
+  if (service.desired !== 'running' || !isCurrent(task, service)) return false;
+  if (!isReady(task, service) || isOutOfReach(view, task)) return false;
   const isStarting = ({ desired, status, wokenRunMs }: TaskObject): boolean =>
     desired !== 'stopped' &&
     status.error === null &&
-    status.restarts === 0 &&
-    (status.startedMs === null || status.startedMs === wokenRunMs || status.health === 'starting');
+    (status.startedMs === wokenRunMs ||
+      (status.restarts === 0 && (status.startedMs === null || status.health === 'starting')));
   return (
     slots.length > 0 &&
     slots.every(({ tasks }) => tasks.every((one) => isLeaving(one) || isStarting(one)))
@@ -169,7 +173,7 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
       }),
     );
   for (const task of tasks)
-    if (!isWantedSlot(service, task.slot) && !isLeaving(task) && !standsIn(service, task, slots))
+    if (!isWantedSlot(service, task.slot) && !isLeaving(task) && !standsIn(context, task, slots))
       changes.push(removal(task, service, isServing(task) && slots.length > 0));
   for (const task of dependentsToPause) changes.push(patch<'task'>(task, { desired: 'prepared' }));
   const more =

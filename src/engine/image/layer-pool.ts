@@ -123,7 +123,7 @@ function openChildPool(clock: Clock): ChildPool {
   };
 
   const startChild = (): NodeChild => {
-    const child = withOomScoreAdj(0, () => startWorker('layer', { canCollect: true }));
+    const child = withOomScoreAdj(0, () => startWorker('layer', { canCollectGarbage: true }));
     all.add(child);
     child.onEnd(() => {
       all.delete(child);

@@ -72,8 +72,8 @@ async function factsOf(job: JsonRecord): Promise<LayerFacts> {
 }
 
 /**
- * Reports the progress, and frees the buffers that have been written. Node.js would wait until 64 MB of them are dead,
- * so six of these processes could fill a small server.
+ * Reports the progress, and frees the buffers that have been written. Node.js would only free them at 64 MB, and a pull
+ * runs several of these processes, which could fill a small server.
  */
 function onProgress(readBytes: number): void {
   report({ kind: 'progress', readBytes });
