@@ -84,6 +84,16 @@ test('a stack with the name of a service says that it takes the service over, an
   expect(await run(deploy)).not.toContain('becomes part');
 });
 
+test('a stack warns of a service that has the name of one of its own, and the hint removes that', async () => {
+  const { run, attempt } = await published();
+  await run(`service create --name app_web --label com.docker.stack.namespace=app ${image}`);
+  const [, hint] = /also called app_web[^]*?flotilla (service rm \w+)/.exec(await attempt(deploy)) ?? [];
+  await run(hint);
+  expect(await run('service ls --format {{.Name}}')).toBe('app_web');
+  expect(await run('stack services app --format {{.Name}}')).toBe('app_web');
+  expect(await attempt(deploy)).not.toContain('also called');
+});
+
 test('`down -v` of a service keeps a volume that another one has through `volumes_from`', async () => {
   const { run, write } = await published();
   const services = { web: { image, volumes: ['data:/data'] }, worker: { image, volumes_from: ['web'] } };

@@ -3,7 +3,8 @@ import { databaseOf } from '../../model/data/database-server.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
-import { hasTriggers } from '../../model/services/service-kinds.ts';
+import { scopedName } from '../../model/services/names.ts';
+import { hasTriggers, isOfStack } from '../../model/services/service-kinds.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
@@ -135,4 +136,22 @@ export function adoptionWarnings(
       path: 'services',
     }),
   ];
+}
+
+/** `service create` has made a service with the name that one of this stack gets. */
+export function namesakeWarnings(view: View, { project }: Deployment): Diagnostic[] {
+  return Object.entries(project.services).flatMap(([key, spec]) => {
+    const name = scopedName(project.name, key);
+    const namesake = deployedServices(view, name).find((one) =>
+      isAlone(one, get(view, 'project', name)),
+    );
+    if (namesake === undefined || !isOfStack(spec)) return [];
+    return problem({
+      severity: 'warning',
+      code: 'CLUSTER_NAME_IN_USE',
+      message: `a service outside of this stack is also called ${name}, and stays as it is`,
+      hint: `remove it: flotilla service rm ${namesake.id}`,
+      path: `services.${key}`,
+    });
+  });
 }

@@ -51,6 +51,7 @@ import { fileKeysOf, type Ids, imagesOf, volumeKeysOf } from './stack-refs.ts';
 import {
   adoptionWarnings,
   inactiveWarnings,
+  namesakeWarnings,
   freshVolumeWarnings,
   orphanWarning,
   renamedVolumeWarnings,
@@ -247,6 +248,7 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
     ...harms,
     ...inactiveWarnings(view, deployment),
     ...adoptionWarnings(view, deployment),
+    ...namesakeWarnings(view, deployment),
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
