@@ -80,6 +80,7 @@ describe('ps', () => {
     ['exited=3', 'db'],
     ['health=healthy', 'db'],
     ['id=web0', 'web'],
+    ['id=', ''],
     ['ancestor=busybox', 'web db'],
     ['network=other', ''],
     ['publish=8080', 'web'],

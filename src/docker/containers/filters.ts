@@ -63,7 +63,8 @@ export async function containerMatcher(
   return (one) =>
     filters.matchesLabels(one.labels) &&
     filters.matches('name', ...namesOf(one)) &&
-    filters.isPrefixOf('id', one.id) &&
+    // An empty variable in `id=$ID` must not select all containers.
+    filters.some('id', (prefix) => prefix !== '' && one.id.startsWith(prefix)) &&
     filters.equals('status', one.state) &&
     filters.equals('health', one.health) &&
     filters.some('exited', (code) => one.state === 'exited' && Number(code) === one.exitCode) &&
