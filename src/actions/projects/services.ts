@@ -11,7 +11,6 @@ import { derived } from '../../base/derived.ts';
 import { requireDeployable } from '../../manager/data-lock.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
-import { isOfStack } from '../../model/services/service-kinds.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Port } from '../../model/project.ts';
@@ -27,9 +26,11 @@ import { factsFor } from './deployment/facts.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { checkProjectName } from './project-name.ts';
+import { addsCheckedReplicas, isSwarmService } from './swarm-health.ts';
 import { writeService } from './write-service.ts';
 import { commonWrites } from '../../cluster/decide/locations/several-writers.ts';
 import { reasonOfWait } from '../../cluster/decide/updates/waiting-update.ts';
+import { isDeployedSince } from '../../cluster/decide/revisions.ts';
 import { hasFailure } from '../../cluster/decide/update.ts';
 import { rollbackVersion, serviceRollback } from '../../cluster/decide/service-change.ts';
 import { specWithReplicas } from '../../cluster/decide/replicas.ts';
@@ -119,15 +120,19 @@ export const serviceActions: readonly Action[] = [
       return context.control.rollbackService({ projectName, serviceName, ...facts });
     }),
   ),
-  managerAction(scaleProject, (context, { project: projectName, body }, caller) =>
-    follow(context, caller, projectName, 'started', null, async () => {
+  managerAction(scaleProject, (context, { project: projectName, body }, caller) => {
+    const { queries } = context;
+    const isChecked = queries
+      .services(projectName)
+      .some((one) => addsCheckedReplicas(queries, one, body.replicas[one.name] ?? 0));
+    return follow(context, caller, projectName, isChecked ? 'healthy' : 'started', null, async () => {
       const services = Object.keys(body.replicas).filter((name) => body.replicas[name] !== 0);
       if (services.length > 0) await admitStart(context, caller, { projectName, services });
       const response = await context.control.scale({ projectName, replicas: body.replicas });
       if (services.length === 0) await noteScaledToZero(context, projectName, response.services);
       return response;
-    }),
-  ),
+    });
+  }),
 ];
 
 /** A service that is scaled to 0 during a restore stays so when the restore is undone. */
@@ -195,8 +200,7 @@ export function summaryOf(
   const { id, version, createdMs, updatedMs, projectName, name, spec } = service;
   const mode = modeOf(spec);
   const written = commonWrites(service, (id) => queries.get('volume', id)?.name);
-  // In Swarm, a task only runs once it is healthy.
-  const unready = isOfStack(spec) ? ['unhealthy', 'starting'] : ['unhealthy'];
+  const unready = isSwarmService(queries, service) ? ['unhealthy', 'starting'] : ['unhealthy'];
   const isRunning = (task: TaskObject): boolean =>
     task.desired === 'running' &&
     task.status.state === 'running' &&
@@ -238,6 +242,8 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
   }
   if (update == null) return null;
   const { state, startedMs, endedMs, message } = update;
+  // Scripts would take an earlier rollback for the result of the later deployment.
+  if (state === 'rollback_completed' && isDeployedSince(queries.view(), service, startedMs)) return null;
   // Docker's clients wait for a node that fits, and would give up on a paused update.
   const wait = service.putMs === undefined ? reasonOfWait(queries.view(), service) : null;
   if (wait === null) return { state, startedMs, endedMs, message };

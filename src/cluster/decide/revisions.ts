@@ -300,6 +300,17 @@ export function deployedMsOf(revision: RevisionObject): number {
   return revision.failedDeployMs ?? revision.deployment?.startedMs ?? revision.updatedMs;
 }
 
+/** Whether a later deployment has asked for the version that the service has now. */
+export function isDeployedSince(
+  view: View,
+  { projectName, name, specHash }: ServiceObject,
+  timeMs: number,
+): boolean {
+  return revisionsOfProject(view, projectName).some(
+    (one) => deployedMsOf(one) > timeMs && versionsOf(view, one)[name]?.specHash === specHash,
+  );
+}
+
 function keyOf(serviceName: string, specHash: string): string {
   return `${serviceName} ${specHash}`;
 }

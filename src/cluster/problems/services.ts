@@ -10,19 +10,12 @@ import { isStandalone } from '../../model/standalone.ts';
 import { isStoppedByReboot, type TaskObject } from '../../model/task-object.ts';
 import { displacedFromOf } from '../../model/task-move.ts';
 import { isLeaving, projectGraph } from '../decide/facts.ts';
-import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
+import { isDeployedSince } from '../decide/revisions.ts';
 import { isPaused, presentUpdate } from '../decide/update.ts';
 import { updateError } from '../decide/updates/update-text.ts';
 import { verdictOf } from '../decide/verdict.ts';
 import { removalErrorOf } from '../decide/waits.ts';
-import {
-  allOf,
-  get,
-  revisionsOfProject,
-  servicesOfProject,
-  tasksOfService,
-  type View,
-} from '../state/view.ts';
+import { allOf, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { apartMsMax } from './causes.ts';
 import { databaseFix, isLoginRejected } from './databases.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
@@ -334,17 +327,6 @@ export function* failedUpdates({ view, nowMs }: Facts): Iterable<Finding> {
           : (updateError(view, service, update).hint ?? whyHint(view, service)),
     };
   }
-}
-
-/** Whether a later deployment has asked for the version that the service has now. */
-function isDeployedSince(
-  view: View,
-  { projectName, name, specHash }: ServiceObject,
-  timeMs: number,
-): boolean {
-  return revisionsOfProject(view, projectName).some(
-    (one) => deployedMsOf(one) > timeMs && versionsOf(view, one)[name]?.specHash === specHash,
-  );
 }
 
 /** A failed release is a problem until the next deployment or rollback. */

@@ -126,8 +126,10 @@ function desiredState({ service, task: { summary, isLost } }: Task): string {
 
 /** Swarm's name for the current state of a task. */
 export function currentState(task: TaskSummary): string {
-  const { state, exitCode } = task;
+  const { state, exitCode, health } = task;
   switch (state) {
+    case 'running':
+      return health === 'starting' ? 'starting' : state;
     case 'fetched':
       return 'preparing';
     case 'prepared':
