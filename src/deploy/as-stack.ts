@@ -1,4 +1,5 @@
 import type { Project, Service } from '../model/project.ts';
+import { hostNetwork, withHostMode } from '../model/services/host-network.ts';
 import { isJob, replicasIn, stackLabel } from '../model/services/service-kinds.ts';
 
 type Deploy = NonNullable<Service['deploy']>;
@@ -18,12 +19,15 @@ export function asStack(project: Project): {
   );
   const labels = { [stackLabel]: project.name };
   const warnings: string[] = [];
+  const { networks: declared = {} } = project;
+  const externalName = (key: string): string | undefined =>
+    declared[key]?.external === true ? declared[key].name : undefined;
   const services = Object.entries(project.services).map(([name, given]): [string, Service] => {
     const { container_name: containerName, ...unnamed } = given;
     const isMany = replicasIn(given) > 1 || given.deploy?.mode?.startsWith('global') === true;
     if (containerName !== undefined && isMany)
       warnings.push(`service ${name} has several containers; ignoring its container_name`);
-    const service = isMany ? unnamed : given;
+    const service = withHostMode(isMany ? unnamed : given, externalName);
     const restarted = awaited.has(name) ? service : withSwarmRestarts(service);
     const deploy = deployOf(restarted);
     const image = service.image === undefined ? {} : { 'com.docker.stack.image': service.image };
@@ -32,10 +36,12 @@ export function asStack(project: Project): {
       { ...restarted, deploy: { ...deploy, labels: { ...deploy.labels, ...image, ...labels } } },
     ];
   });
-  const networks = Object.entries(project.networks ?? {}).map(([key, one]) => [
-    key,
-    one.external === true ? one : { ...one, labels: { ...one.labels, ...labels } },
-  ]);
+  const networks = Object.entries(declared)
+    .filter(([key]) => externalName(key) !== hostNetwork)
+    .map(([key, one]) => [
+      key,
+      one.external === true ? one : { ...one, labels: { ...one.labels, ...labels } },
+    ]);
   return {
     project: {
       ...project,

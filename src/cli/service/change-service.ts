@@ -20,8 +20,10 @@ import { runChange } from '../run-change.ts';
 import { isPull } from '../run/follow-run.ts';
 import { findService, readService } from '../service-names.ts';
 import { declareServiceFlags, withFlags } from './service-flags.ts';
+import { asJoined, withJoinedHost } from './host-flags.ts';
 import { withKeys } from './object-keys.ts';
 import { wordsOf } from './read-flag.ts';
+import { withHostMode } from '../../model/services/host-network.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
 import { isAppError, nullIfRefused } from '../../base/app-error.ts';
 import { isEqual } from '../../base/record.ts';
@@ -100,9 +102,14 @@ async function withChange(
   const client = await context.daemon();
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
-  const keyed = withKeys(options, { spec, known, context });
+  const present = (options['networkAdd'] ?? options['networkRm']) === undefined ? spec : asJoined(spec);
+  const keyed = withKeys(options, { spec: present, known, context });
+  const flagged = withFlags(await withPullOf(present, image, client), keyed, {
+    isUpdate: true,
+    context,
+  });
   const changed: Service = {
-    ...withFlags(await withPullOf(spec, image, client), keyed, { isUpdate: true, context }),
+    ...withJoinedHost(spec, flagged),
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };
@@ -204,7 +211,7 @@ async function runCreate({ args: given, options }: Parsed, context: CliContext):
     { ...options, env: [...lines, ...textList(options['env'])] },
     { isUpdate: false, context },
   );
-  const body = { spec: withSwarmRestarts(described), version: null };
+  const body = { spec: withSwarmRestarts(withHostMode(described, (name) => name)), version: null };
   await change(context, options, (signal) =>
     write(context, { project: name, service: name, body }, { resolving: resolvingOf(options), signal }),
   );

@@ -151,7 +151,6 @@ function stackService(service: Settings, { networks }: Details, declared: Map<st
   const known = networks.map((one) => ({ id: one.text('Id') ?? '', name: one.text('Name') ?? '' }));
   const { spec, volumes } = readService(service.object('Spec'), {}, known);
   for (const [name, one] of Object.entries(volumes)) declared.set(name, one);
-  const isOnHost = Object.hasOwn(spec.networks ?? {}, 'host');
   const placement = service.object('Spec').object('TaskTemplate').object('Placement');
   // The ID of Docker's only node means nothing here.
   const constraints = (placement.texts('Constraints') ?? []).filter(
@@ -165,7 +164,6 @@ function stackService(service: Settings, { networks }: Details, declared: Map<st
       labels: ownLabels(spec.deploy.labels),
       placement: { ...spec.deploy.placement, constraints },
     },
-    ...(isOnHost && { networks: undefined, network_mode: 'host' }),
   });
 }
 

@@ -10,6 +10,7 @@ import type {
   UpdateConfig,
   Volume,
 } from '../../model/project.ts';
+import { hostNetwork, withHostMode } from '../../model/services/host-network.ts';
 import { stackLabel } from '../../model/services/service-kinds.ts';
 import { badRequest, unsupported } from '../errors.ts';
 import type { Settings } from '../settings.ts';
@@ -77,7 +78,8 @@ export function readService(given: Settings, known: Known, networks: Networks): 
     }),
   });
   const attached = readNetworks(hasOuterNetworks ? outer : inner, known, networks);
-  return { spec: { ...service, deploy, ...attached, ...rest }, volumes };
+  const spec = { ...service, deploy, ...attached, ...rest };
+  return { spec: withHostMode(spec, (key) => known.networks?.[key]?.name ?? key), volumes };
 }
 
 function readMode(given: Settings): { readonly mode: string; readonly replicas?: number } {
@@ -169,13 +171,7 @@ function readNetworks(
   given: readonly Settings[],
   known: Known,
   networks: Networks,
-): Pick<Service, 'networks' | 'network_mode'> {
-  const isHost = (one: Settings): boolean => one.text('Target') === 'host';
-  if (given.some(isHost)) {
-    if (given.length > 1) throw badRequest("a service on the network host can't be on other networks");
-    given[0]?.ignore('Aliases');
-    return { network_mode: 'host' };
-  }
+): Pick<Service, 'networks'> {
   const entries = given.map((one) => {
     one.refuse('DriverOpts');
     const aliases = one.texts('Aliases') ?? [];
@@ -186,6 +182,7 @@ function readNetworks(
 }
 
 function networkName(reference: string, networks: Networks): string {
+  if (reference === hostNetwork) return reference;
   const named = networks.find((one) => one.id === reference || one.name === reference);
   const [found, other] = named ? [named] : networks.filter((one) => one.id.startsWith(reference));
   if (found !== undefined && other === undefined && reference !== '') return found.name;
