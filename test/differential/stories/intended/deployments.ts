@@ -13,12 +13,15 @@ import {
 import { checkoutOf, hasBrokenVersion, isBroken, needsOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
+function isSynced(turn: Turn, service: string): boolean {
+  return JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('sync');
+}
+
 /** Whether only Docker has replaced a container into which `watch` has copied files. */
 function hasLostSyncedFiles(turn: Turn, service: string): boolean {
-  const isSynced = JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('sync');
   const hasKept = ({ before, after }: Outcome): boolean =>
     containersOf(after, service).every(({ id }) => before.containers.some((one) => one.id === id));
-  return isSynced && hasKept(turn.ours) && !hasKept(turn.docker);
+  return isSynced(turn, service) && hasKept(turn.ours) && !hasKept(turn.docker);
 }
 
 function withoutSecrets(files: string): string {
@@ -158,9 +161,11 @@ export const ofDeployments: readonly Intended[] = [
     explains: ({ aspect, service }, turn) => {
       const { build, image, pull_policy } = definitionOf(turn, service);
       const isBuilt = build !== undefined && (image !== undefined || pull_policy === 'build');
-      return (
-        turn.step.includes('--pull always') && isBuilt && /^(?:identity|variables|files)$/.test(aspect)
-      );
+      if (turn.step.includes('--pull always'))
+        return isBuilt && /^(?:identity|variables|files)$/.test(aspect);
+      // The files that `watch` has copied hide Docker's old code, until their container is replaced.
+      const isUncovered = hasEdited(turn, /watch.* &$/) && hasEdited(turn, /--pull always/);
+      return isBuilt && isUncovered && aspect === 'files' && isSynced(turn, service);
     },
   },
   {
