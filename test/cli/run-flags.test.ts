@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 import { detachKeys } from '../../src/cli/detach-keys.ts';
 import { declareContainerFlags } from '../../src/cli/run/container-flags.ts';
+import { wantedVolume } from '../../src/cli/run/mount-flag.ts';
 import { serviceOfFlags } from '../../src/cli/run/service-of-flags.ts';
 import type { Service } from '../../src/model/project.ts';
 
@@ -106,6 +107,7 @@ describe('the flags of `run` become a service definition', () => {
     [['--mount', 'type=bind,src=/a'], 'the target is missing'],
     [['--mount', 'type=bind,src=/a,dst=/b,readonly=yes'], 'readonly takes true or false, not "yes"'],
     [['--mount', 'type=bind,src=/a,dst=/b,colour=red'], '"colour" is not supported for type bind'],
+    [['--mount', 'type=bind,src=/a,dst=/b,volume-label=a'], '"volume-label" is not supported'],
     [['--network', 'host', '--network', 'front'], "--network host can't be combined"],
     [['--pull', 'often'], '--pull takes always, missing or never'],
     [['-p', 'x:y'], '--publish x:y'],
@@ -141,4 +143,9 @@ test.for([
   ['"device=0,2"', { device_ids: ['0', '2'] }],
 ] as const)('--gpus %s', ([value, request]) => {
   expect(serviceOf(`--gpus=${value}`).gpus).toEqual([request]);
+});
+
+test('a volume with options needs a name', () => {
+  expect(wantedVolume('dst=/a,volume-driver=local')).toEqual([]);
+  expect(() => wantedVolume('dst=/a,volume-opt=type=tmpfs')).toThrow('name the volume');
 });

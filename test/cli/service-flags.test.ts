@@ -184,3 +184,9 @@ test('--cap-drop takes back a capability that was added after all were dropped',
 test('a flag for one list of capabilities does not create the other', () => {
   expect(read(bare, true, ['--cap-add', 'KILL'])).toEqual({ ...bare, cap_add: ['KILL'] });
 });
+
+test('a service takes the options of a volume only from `volume create`', () => {
+  const mount = (more: string) => read(bare, false, ['--mount', `src=data,dst=/data,${more}`]);
+  expect(mount('volume-driver=local').volumes).toHaveLength(1);
+  expect(() => mount('volume-opt=type=nfs')).toThrow("a service can't set the driver");
+});

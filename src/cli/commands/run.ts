@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { createMissingVolumes } from '../../api/missing-volumes.ts';
 import { runContainer } from '../../api/runs.ts';
 import { AppError } from '../../base/app-error.ts';
 import { withoutServiceName } from '../../model/released-texts.ts';
@@ -15,6 +16,7 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { declareIgnored } from '../refuse-flags.ts';
 import { loginsForPull } from '../registry-logins.ts';
 import { declareContainerFlags } from '../run/container-flags.ts';
+import { wantedVolume } from '../run/mount-flag.ts';
 import { runExitCode } from '../run/run-exit-code.ts';
 import { serviceOfFlags } from '../run/service-of-flags.ts';
 
@@ -130,6 +132,7 @@ async function start(
     hasAllPorts: options['publishAll'] === true,
   };
   const logins = await loginsForPull([service.image ?? ''], context.env);
+  await createMissingVolumes(client.call, textList(options['mount']).flatMap(wantedVolume));
   const isAttached = streams !== null;
   const connection = await client.connect(runContainer, {
     body: { container, isStarted: how.isStarted, isAttached, logins },

@@ -1,9 +1,11 @@
+import type { WantedVolume } from '../../api/missing-volumes.ts';
 import { csvFields } from '../../base/csv.ts';
 import { canonicalBytes } from '../../base/units.ts';
 import type { Mount } from '../../model/project.ts';
 import { parseVolumeShort } from '../../spec/short/volume.ts';
 import { absolutePath } from '../../base/absolute-path.ts';
 import { usage } from '../compose/options.ts';
+import { readPairs } from '../read-pairs.ts';
 import { switchValue } from '../switches.ts';
 
 /** `-v`: `[source:]target[:options]`. A host path is relative to the caller's directory. */
@@ -22,16 +24,7 @@ const types: ReadonlySet<string> = new Set(['bind', 'volume', 'tmpfs', 'image'])
 
 /** `--mount type=bind,source=/a,target=/b,readonly`. Source: docker/cli, opts/mount.go. */
 export function longMount(text: string, cwd: string): Mount {
-  const parsed = csvFields(text);
-  if (!parsed.ok) throw usage(`--mount ${text}: ${parsed.message}`);
-  const fields = new Map(
-    parsed.value.map((field) => {
-      const cut = field.indexOf('=');
-      return cut < 0
-        ? [field.toLowerCase(), 'true']
-        : [field.slice(0, cut).toLowerCase(), field.slice(cut + 1)];
-    }),
-  );
+  const fields = new Map(fieldsOf(text));
   const take = (...names: readonly string[]): string | undefined => {
     const name = names.find((one) => fields.has(one));
     const value = name === undefined ? undefined : fields.get(name);
@@ -67,6 +60,30 @@ export function longMount(text: string, cwd: string): Mount {
   return mount;
 }
 
+/** The volume that a `--mount` describes, if it says more than its name. Errors: CLI_USAGE. */
+export function wantedVolume(text: string): WantedVolume[] {
+  const valuesOf = (...keys: readonly string[]): string[] =>
+    fieldsOf(text).flatMap(([key, value]) => (keys.includes(key) ? value : []));
+  const driver = valuesOf('volume-driver').at(-1) ?? 'local';
+  const options = readPairs('option', valuesOf('volume-opt'));
+  const labels = readPairs('label', valuesOf('volume-label'));
+  if (driver === 'local' && Object.keys({ ...options, ...labels }).length === 0) return [];
+  const name = valuesOf('source', 'src').at(-1) ?? '';
+  if (name === '') throw usage(`--mount ${text}: name the volume with source=NAME`);
+  return [{ name, driver, options, labels }];
+}
+
+function fieldsOf(text: string): (readonly [string, string])[] {
+  const parsed = csvFields(text);
+  if (!parsed.ok) throw usage(`--mount ${text}: ${parsed.message}`);
+  return parsed.value.map((field) => {
+    const cut = field.indexOf('=');
+    return cut < 0
+      ? [field.toLowerCase(), 'true']
+      : [field.slice(0, cut).toLowerCase(), field.slice(cut + 1)];
+  });
+}
+
 type Take = (...names: readonly string[]) => string | undefined;
 type IsOn = (...names: readonly string[]) => boolean;
 
@@ -94,6 +111,8 @@ function tmpfsOptions(take: Take): NonNullable<Mount['tmpfs']> {
 }
 
 function volumeOptions(take: Take, isOn: IsOn): Pick<Mount, 'volume'> {
+  // These describe the volume, and not its mount: see `wantedVolume`.
+  for (const name of ['volume-driver', 'volume-opt', 'volume-label']) take(name);
   const [isEmpty, subpath] = [isOn('volume-nocopy'), take('volume-subpath')];
   if (!isEmpty && subpath === undefined) return {};
   return {

@@ -6,7 +6,7 @@ import { filePathOf } from '../../model/services/references.ts';
 import { withLastTargets } from '../../model/services/port-targets.ts';
 import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
-import { longMount } from '../run/mount-flag.ts';
+import { longMount, wantedVolume } from '../run/mount-flag.ts';
 import { networkOf } from '../run/network-flags.ts';
 import { fileOf, hostsOf, portsNamedBy, portsOf, withUlimits } from './read-flag.ts';
 import { deployOf } from './single-flags.ts';
@@ -72,6 +72,12 @@ export const listFlags: readonly ListFlag[] = [
     about: 'filesystem mount',
     add: (values, { volumes = [] }, { cwd }) => {
       const added = values.map((one) => longMount(one, cwd));
+      const [wanted] = values.flatMap(wantedVolume);
+      if (wanted !== undefined)
+        throw usage(
+          "--mount: a service can't set the driver, options or labels of a volume",
+          `run \`flotilla volume create --opt KEY=VALUE ${wanted.name}\` first, and mount it without them`,
+        );
       const targets = added.map((one) => one.target);
       const kept = volumes.filter((one) => !targets.includes(one.target));
       return { volumes: [...kept, ...added] };

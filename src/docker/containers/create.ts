@@ -1,3 +1,4 @@
+import type { WantedVolume } from '../../api/missing-volumes.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { isImageIdText, parseImageName } from '../../base/image-reference.ts';
 import type { StandaloneContainer } from '../../model/deployment.ts';
@@ -8,7 +9,7 @@ import { badRequest } from '../errors.ts';
 import type { Query } from '../query.ts';
 import type { Settings } from '../settings.ts';
 import { readHostConfig } from './host-config.ts';
-import { readMounts, type WantedVolume } from './mounts.ts';
+import { readMounts } from './mounts.ts';
 import { readNetworks, readPorts } from './networks.ts';
 import { type Loose, withValues } from './loose.ts';
 import { checkCreate } from './check-create.ts';

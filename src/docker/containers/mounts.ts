@@ -1,15 +1,9 @@
+import type { WantedVolume } from '../../api/missing-volumes.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import type { BindOptions, Mount, Service, TmpfsOptions, VolumeOptions } from '../../model/project.ts';
 import { badRequest, unsupported } from '../errors.ts';
 import type { Settings } from '../settings.ts';
 import { type Loose, withValues } from './loose.ts';
-
-export type WantedVolume = {
-  readonly name: string;
-  readonly driver: string;
-  readonly options: Readonly<Record<string, string>>;
-  readonly labels: Readonly<Record<string, string>>;
-};
 
 /** Binds, Mounts, Tmpfs, VolumesFrom, and the anonymous volumes of Config. */
 export function readMounts(

@@ -16,7 +16,7 @@ import {
 import { inspectImage } from '../../api/images.ts';
 import { createContainer } from '../../api/runs.ts';
 import { watchContainer } from '../../api/sessions.ts';
-import { createVolume } from '../../api/volumes.ts';
+import { createMissingVolumes } from '../../api/missing-volumes.ts';
 import { type AppError, isAppError } from '../../base/app-error.ts';
 import { graceMsOf, readCreate } from '../../docker/containers/create.ts';
 import { readUpdate } from '../../docker/containers/host-config.ts';
@@ -151,7 +151,7 @@ async function list({ call, query }: DockerRequest): Promise<DockerReply> {
 async function create({ call, query, settings }: DockerRequest): Promise<DockerReply> {
   const body = await settings();
   const { container, volumes } = readCreate(body, query);
-  for (const volume of volumes) await call(createVolume, { body: volume });
+  await createMissingVolumes(call, volumes);
   const { id, warnings } = await call(createContainer, { body: { container } }).catch(withoutService);
   return json({ Id: id, Warnings: [...body.warnings(), ...warnings] }, 201);
 }

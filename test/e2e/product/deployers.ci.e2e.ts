@@ -87,6 +87,9 @@ test('the same holds for every other way to a container', async () => {
     'network create shop_lan --subnet 192.0.2.0/24',
   ])
     await refusal(line);
+  const bound = `src=shop_host,dst=/host,volume-opt=o=bind,volume-opt=device=${hostDir}`;
+  expect(await refusal(`run --rm --mount ${bound} busybox true`)).toContain("the host's path");
+  expect((await admin('volume ls -q')).stdout).not.toContain('shop_host');
   for (const line of ['network create shop_plain', 'network rm shop_plain']) await ok(line);
   const container = { Image: 'busybox', HostConfig: { Binds: [`${hostDir}:/host`] } };
   const socket = [
