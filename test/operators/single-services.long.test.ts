@@ -140,3 +140,14 @@ test('`up` of a service without containers ignores a service that waits for its 
   write({ web: { image, deploy: none, environment: { VERSION: '2' } }, worker });
   expect(await attempt('compose up -d web')).not.toMatch(/^failed/);
 });
+
+test('a network may be given by its ID', async () => {
+  const { run } = await published();
+  const [front, back] = [await run('network create front'), await run('network create back')];
+  const networks = () => run('service inspect --pretty web');
+  await run(`service create --name web --network ${front} ${image}`);
+  expect(await networks()).toContain('Networks:\tfront\n');
+  const flags = `--network-rm ${front.slice(0, 12)} --network-add name=${back},alias=www`;
+  expect(await run(`service update ${flags} web`)).not.toMatch(/warn/i);
+  expect(await networks()).toContain('Networks:\tback\n');
+});

@@ -21,7 +21,7 @@ import { isPull } from '../run/follow-run.ts';
 import { findService, readService } from '../service-names.ts';
 import { declareServiceFlags, withFlags } from './service-flags.ts';
 import { asJoined, withJoinedHost } from './host-flags.ts';
-import { withKeys } from './object-keys.ts';
+import { withKeys, withNetworkNames } from './object-keys.ts';
 import { wordsOf } from './read-flag.ts';
 import { withHostMode } from '../../model/services/host-network.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
@@ -103,7 +103,7 @@ async function withChange(
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
   const present = (options['networkAdd'] ?? options['networkRm']) === undefined ? spec : asJoined(spec);
-  const keyed = withKeys(options, { spec: present, known, context });
+  const keyed = withKeys(await withNetworkNames(options, client), { spec: present, known, context });
   const flagged = withFlags(await withPullOf(present, image, client), keyed, {
     isUpdate: true,
     context,
@@ -208,7 +208,7 @@ async function runCreate({ args: given, options }: Parsed, context: CliContext):
       entrypoint: null,
       deploy: { mode: String(options['mode']), resources: {}, placement: {} },
     },
-    { ...options, env: [...lines, ...textList(options['env'])] },
+    { ...(await withNetworkNames(options, client)), env: [...lines, ...textList(options['env'])] },
     { isUpdate: false, context },
   );
   const body = { spec: withSwarmRestarts(withHostMode(described, (name) => name)), version: null };

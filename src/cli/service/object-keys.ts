@@ -1,10 +1,27 @@
+import { listNetworks } from '../../api/networks.ts';
 import type { Service } from '../../model/project.ts';
+import { networkNameOf } from '../../model/services/names.ts';
 import { textList } from '../compose/options.ts';
-import type { CliContext } from '../context.ts';
-import type { InspectedService } from '../service-names.ts';
+import type { ApiClient, CliContext } from '../context.ts';
+import { chanceLengthMax, type InspectedService } from '../service-names.ts';
 import { portsNamedBy } from './read-flag.ts';
 
 type Options = Readonly<Record<string, unknown>>;
+
+/** The name in `NAME`, `source=NAME,…` or `name=NAME,…`. */
+const namePattern = /(?<=^|(?:^|,)(?:source|src|name)=)[^,=]+(?=,|$)/;
+
+/** The options of `service create` or `update`, with the names of the networks that they give by ID. */
+export async function withNetworkNames(options: Options, client: ApiClient): Promise<Options> {
+  const keys = ['network', 'networkAdd', 'networkRm'].filter((key) => key in options);
+  const networks = keys.length === 0 ? [] : await client.call(listNetworks, {});
+  const nameOf = (given: string): string =>
+    given.length > chanceLengthMax ? (networkNameOf(given, networks) ?? given) : given;
+  const next = { ...options };
+  for (const key of keys)
+    next[key] = textList(options[key]).map((one) => one.replace(namePattern, nameOf));
+  return next;
+}
 
 /**
  * A service refers to networks, secrets and configs by their keys in its file (`pw`), and users by the names that `ls`
@@ -48,10 +65,7 @@ export function withKeys(
       return key;
     };
     next[`${kind}Add`] = textList(options[`${kind}Add`]).map((value) =>
-      value.replace(
-        /(^|(?:^|,)(?:source|src|name)=)([^,=]+)(?=,|$)/,
-        (_, start: string, name: string) => `${start}${keyToAdd(name)}`,
-      ),
+      value.replace(namePattern, keyToAdd),
     );
   }
   for (const port of textList(options['publishRm']))

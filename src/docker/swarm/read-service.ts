@@ -11,6 +11,7 @@ import type {
   Volume,
 } from '../../model/project.ts';
 import { hostNetwork, withHostMode } from '../../model/services/host-network.ts';
+import { networkNameOf } from '../../model/services/names.ts';
 import { stackLabel } from '../../model/services/service-kinds.ts';
 import { badRequest, unsupported } from '../errors.ts';
 import type { Settings } from '../settings.ts';
@@ -182,9 +183,7 @@ function readNetworks(
 }
 
 function networkName(reference: string, networks: Networks): string {
-  if (reference === hostNetwork) return reference;
-  const named = networks.find((one) => one.id === reference || one.name === reference);
-  const [found, other] = named ? [named] : networks.filter((one) => one.id.startsWith(reference));
-  if (found !== undefined && other === undefined && reference !== '') return found.name;
+  const name = reference === hostNetwork ? reference : networkNameOf(reference, networks);
+  if (name !== undefined) return name;
   throw new AppError({ code: 'CLUSTER_NETWORK_NOT_FOUND', message: `network ${reference} not found` });
 }

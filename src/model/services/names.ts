@@ -48,3 +48,13 @@ export function volumeLabelsOf(projectName: string, key: string): Readonly<Recor
 export function capabilityOf(name: string): string {
   return name.toUpperCase().replace(/^CAP_/, '');
 }
+
+/** The name of the network that has this ID or name, or is the only one whose ID begins with it. */
+export function networkNameOf(
+  reference: string,
+  networks: readonly { readonly id: string; readonly name: string }[],
+): string | undefined {
+  const named = networks.find((one) => one.id === reference || one.name === reference);
+  const [found, other] = named ? [named] : networks.filter((one) => one.id.startsWith(reference));
+  return other === undefined && reference !== '' ? found?.name : undefined;
+}
