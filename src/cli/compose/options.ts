@@ -83,12 +83,12 @@ export function wordOf(flag: string, value: unknown, words: readonly string[]): 
   throw usage(`${flag} takes ${listed}, not "${String(value)}"`);
 }
 
-/** Parses `--tail`. null: all lines. */
+/** Parses `--tail`. null: all lines, which a negative number also means in Docker. */
 export function tailFlag(value: unknown): number | null {
   const tail = text(value) ?? 'all';
-  if (tail !== 'all' && !/^\d+$/.test(tail))
-    throw usage(`--tail takes a number of lines or all, not "${tail}"`);
-  return tail === 'all' ? null : Number(tail);
+  if (/^(?:all|-\d+)$/.test(tail)) return null;
+  if (!/^\d+$/.test(tail)) throw usage(`--tail takes a number of lines or all, not "${tail}"`);
+  return Number(tail);
 }
 
 const monthAndDay = /^\d\d?[/-]\d\d?\b|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i;
