@@ -151,3 +151,24 @@ test('a network may be given by its ID', async () => {
   expect(await run(`service update ${flags} web`)).not.toMatch(/warn/i);
   expect(await networks()).toContain('Networks:\tback\n');
 });
+
+test.for([
+  [0, { volumes_from: ['db'] }, 'cannot share volume with service db: container missing'],
+  [
+    0,
+    { network_mode: 'service:db' },
+    'cannot share network namespace with service db: container missing',
+  ],
+  [1, { pid: 'service:db' }, 'cannot share pid namespace with service db: container stopped'],
+])('`create` with %i containers of db and %j does not wait for ever', async ([scale, more, reason]) => {
+  const { run, attempt, write, running } = await published();
+  write({ db: { image, scale }, web: { image, ...more } });
+  const text = await attempt('compose create');
+  expect(text).toMatch(/^failed/);
+  expect(text).toContain(reason);
+  write({ db: { image }, web: { image, ...more } });
+  await run('compose up -d db web');
+  expect(running()).toHaveLength(2);
+  await run('compose stop');
+  await run('compose create');
+});

@@ -16,7 +16,7 @@ import { lenderOf } from './updates/lent-routes.ts';
 import { mayRestartFormer } from './updates/restarts.ts';
 import { updateError } from './updates/update-text.ts';
 import { isHalted, isUpdateHeld, presentUpdate } from './update.ts';
-import { dependencyError, skippedDependencies, verdictOf } from './verdict.ts';
+import { dependencyError, missingOwners, skippedDependencies, verdictOf } from './verdict.ts';
 import {
   allOf,
   get,
@@ -150,6 +150,8 @@ function judgeService(
   if (isUpdating && (isBlockedRestart || isLeftHeld(scope, service)))
     return leaving.some(isAlive) ? { isReached, failures } : judgeReplica(view, service, tasks, goal);
   if (blocked !== null) failures.push(blocked);
+  if (goal === 'created' && service.desired === 'stopped')
+    failures.push(...uncreatable(view, service, tasks));
   for (const task of isToRun(goal) ? withoutStopped(tasks) : tasks) {
     // The result of the new container decides the update.
     if (isLeaving(task) || (isUpdating && task.rollout !== undefined)) continue;
@@ -240,6 +242,14 @@ function blockedUpdate(
   if (task === undefined) return null;
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   return verdict.kind === 'failed' ? { task, error: dependencyError(verdict) } : null;
+}
+
+/** A stopped service reports no failed dependency, but `create` needs the containers that its own ones share. */
+function uncreatable(view: View, service: ServiceObject, tasks: readonly TaskObject[]): Failure[] {
+  const task = tasks.find((one) => one.desired === 'fetched');
+  if (task === undefined) return [];
+  const verdicts = missingOwners(projectGraph(view, service.projectName), service);
+  return verdicts.map((one) => ({ task, error: dependencyError(one) }));
 }
 
 function isUpdateOf(scope: GoalScope, { name, update }: ServiceObject): boolean {

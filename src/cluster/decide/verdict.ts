@@ -162,7 +162,7 @@ function combined(verdicts: readonly Verdict[]): Verdict {
  * A container can't be created without the containers whose namespaces or volumes it uses, whatever
  * `--no-deps` says.
  */
-function missingOwners(project: ProjectGraph, { name, spec }: ServiceObject): Failed[] {
+export function missingOwners(project: ProjectGraph, { name, spec }: ServiceObject): Failed[] {
   const owners = namespaceServices(spec);
   if (owners.length === 0) return [];
   const isToCreate = (project.tasks.get(name) ?? []).some((task) => task.desired === 'fetched');
