@@ -125,12 +125,13 @@ function* hostNetwork(now: () => Drawing, version: number): Generator<Step> {
   const isUnsuited =
     /network|replicas|JOB|:81/.test(JSON.stringify([model.services[name], override[name]])) ||
     new RegExp(`8084|service:${name}`).test(JSON.stringify(workspace));
-  if (kind === 'swarm' || isUnsuited) return yield* release(now, version);
+  if (isUnsuited) return yield* release(now, version);
   const published = `set ${name}.ports ["8084:80"]`;
-  if (chance(random, 50)) yield* [published, 'compose up -d'];
-  yield* [`unset ${name}.ports`, `set ${name}.network_mode host`];
+  const [key, value] = kind === 'swarm' ? ['networks', '[host]'] : ['network_mode', 'host'];
+  if (kind === 'compose' && chance(random, 50)) yield* [published, 'compose up -d'];
+  yield* [`unset ${name}.ports`, `set ${name}.${key} ${value}`];
   yield deployment(now());
-  yield `unset ${name}.network_mode`;
+  yield `unset ${name}.${key}`;
   yield chance(random, 70) ? `set ${name}.ports ["8084:8084"]` : published;
   yield deployment(now());
 }

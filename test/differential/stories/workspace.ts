@@ -102,7 +102,7 @@ export function filesOf({ model, override, files }: Checkout): Record<string, st
     'compose.yaml': stringify({
       services,
       ...used('volumes', { data: {}, store: {} }),
-      ...used('networks', { front: {}, back: {} }),
+      ...used('networks', { front: {}, back: {}, host: { external: true } }),
       ...used('secrets', { token: { file: './token.txt' } }),
       ...used('configs', { settings: { file: './settings.txt' } }),
     }),
@@ -130,6 +130,7 @@ function completed(name: string, services: any): any {
     if (other === services[name]) return false;
     return other !== undefined && (other.profiles === undefined || rest.profiles !== undefined);
   };
+  const isOnHost = network_mode === 'host' || rest.networks?.[0] === 'host';
   const shared = network_mode && isThere(network_mode) ? network_mode : undefined;
   return {
     image: image === undefined ? undefined : `${repository}:${image}`,
@@ -137,7 +138,7 @@ function completed(name: string, services: any): any {
     environment: {
       NAME: name,
       VERSION: 1,
-      PORT: network_mode === 'host' ? 8084 : shared && 1000 + name.charCodeAt(0) + name.length,
+      PORT: isOnHost ? 8084 : shared && 1000 + name.charCodeAt(0) + name.length,
       FURTHER_PORT: rest.ports?.includes('8084:8084') ? 8084 : undefined,
       ...environment,
     },
