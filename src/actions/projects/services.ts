@@ -15,7 +15,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Port } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
-import { hasTriggers } from '../../model/services/service-kinds.ts';
+import { hasTriggers, isOfCompose } from '../../model/services/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { isNodeDown } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
@@ -26,7 +26,6 @@ import { factsFor } from './deployment/facts.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { checkProjectName } from './project-name.ts';
-import { addsCheckedReplicas, isSwarmService } from './swarm-health.ts';
 import { writeService } from './write-service.ts';
 import { commonWrites } from '../../cluster/decide/locations/several-writers.ts';
 import { reasonOfWait } from '../../cluster/decide/updates/waiting-update.ts';
@@ -120,19 +119,15 @@ export const serviceActions: readonly Action[] = [
       return context.control.rollbackService({ projectName, serviceName, ...facts });
     }),
   ),
-  managerAction(scaleProject, (context, { project: projectName, body }, caller) => {
-    const { queries } = context;
-    const isChecked = queries
-      .services(projectName)
-      .some((one) => addsCheckedReplicas(queries, one, body.replicas[one.name] ?? 0));
-    return follow(context, caller, projectName, isChecked ? 'healthy' : 'started', null, async () => {
+  managerAction(scaleProject, (context, { project: projectName, body }, caller) =>
+    follow(context, caller, projectName, 'started', null, async () => {
       const services = Object.keys(body.replicas).filter((name) => body.replicas[name] !== 0);
       if (services.length > 0) await admitStart(context, caller, { projectName, services });
       const response = await context.control.scale({ projectName, replicas: body.replicas });
       if (services.length === 0) await noteScaledToZero(context, projectName, response.services);
       return response;
-    });
-  }),
+    }),
+  ),
 ];
 
 /** A service that is scaled to 0 during a restore stays so when the restore is undone. */
@@ -200,7 +195,9 @@ export function summaryOf(
   const { id, version, createdMs, updatedMs, projectName, name, spec } = service;
   const mode = modeOf(spec);
   const written = commonWrites(service, (id) => queries.get('volume', id)?.name);
-  const unready = isSwarmService(queries, service) ? ['unhealthy', 'starting'] : ['unhealthy'];
+  const project = queries.get('project', projectName);
+  // In Swarm, a task only runs once it is healthy.
+  const unready = isOfCompose(service, project) ? ['unhealthy'] : ['unhealthy', 'starting'];
   const isRunning = (task: TaskObject): boolean =>
     task.desired === 'running' &&
     task.status.state === 'running' &&
@@ -213,7 +210,7 @@ export function summaryOf(
     updatedMs,
     projectName,
     serviceName: name,
-    ...(isAlone(service, queries.get('project', projectName)) ? { isAlone: true } : {}),
+    ...(isAlone(service, project) ? { isAlone: true } : {}),
     mode,
     desired: service.desired,
     replicas: service.replicas,
@@ -243,7 +240,7 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
   if (update == null) return null;
   const { state, startedMs, endedMs, message } = update;
   // Scripts would take an earlier rollback for the result of the later deployment.
-  if (state === 'rollback_completed' && isDeployedSince(queries.view(), service, startedMs)) return null;
+  if (state === 'rollback_completed' && isFileDeployedSince(queries, service, startedMs)) return null;
   // Docker's clients wait for a node that fits, and would give up on a paused update.
   const wait = service.putMs === undefined ? reasonOfWait(queries.view(), service) : null;
   if (wait === null) return { state, startedMs, endedMs, message };
@@ -253,4 +250,14 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
     endedMs,
     message: wait,
   };
+}
+
+/** A `service update` or `service rollback` of another service also makes a revision, but says nothing about this one. */
+function isFileDeployedSince(queries: Queries, service: ServiceObject, timeMs: number): boolean {
+  const isEdited = (one: ServiceObject): boolean =>
+    one.putMs !== undefined || one.isRolledBackByHand === true;
+  return (
+    !queries.services(service.projectName).some(isEdited) &&
+    isDeployedSince(queries.view(), service, timeMs)
+  );
 }

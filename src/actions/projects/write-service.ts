@@ -4,18 +4,17 @@ import { losesLastNetwork } from '../../cluster/decide/service-change.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
-import { isJob, replicasIn } from '../../model/services/service-kinds.ts';
+import { isJob } from '../../model/services/service-kinds.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { outdatedCopies } from '../project-files/in-place.ts';
-import { addsCheckedReplicas } from './swarm-health.ts';
 import { up } from './deployment/up.ts';
 import { servicePut, type ServicePut } from '../../cluster/decide/docker-clients/service-put.ts';
 
 type Options = {
-  /** By default, a job has to complete, and new containers have to become healthy or keep running for a moment. */
+  /** By default, a job has to complete, and containers that replace others have to keep running for a moment. */
   readonly goal?: Goal;
   readonly resolveImage: 'always' | 'changed' | 'never';
   readonly logins: Parameters<typeof storedLogins>[0];
@@ -48,7 +47,7 @@ export async function* writeService(
     canUpdateInPlace(service, { spec, refs: service.refs });
   // A change that needs no new containers, such as a scale, keeps their image although its tag was built again.
   const image = isInPlace ? runningImage(queries.view(), service) : null;
-  const isToProve = isJob(spec) || !isInPlace || addsCheckedReplicas(queries, service, replicasIn(spec));
+  const isToProve = isJob(spec) || (wanted.version !== null && !isInPlace);
   yield* up(
     context,
     { ...caller, nodeId, logins },
