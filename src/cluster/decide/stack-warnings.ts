@@ -2,7 +2,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { databaseOf } from '../../model/data/database-server.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
-import type { Mount } from '../../model/project.ts';
+import type { Mount, Service } from '../../model/project.ts';
 import { scopedName } from '../../model/services/names.ts';
 import { hasTriggers, isOfStack } from '../../model/services/service-kinds.ts';
 import { isAlone } from '../../model/standalone.ts';
@@ -139,8 +139,12 @@ export function adoptionWarnings(
 }
 
 /** `service create` has made a service with the name that one of this stack gets. */
-export function namesakeWarnings(view: View, { project }: Deployment): Diagnostic[] {
-  return Object.entries(project.services).flatMap(([key, spec]) => {
+export function namesakeWarnings(
+  view: View,
+  { project }: Deployment,
+  chosen: readonly (readonly [string, Service])[],
+): Diagnostic[] {
+  return chosen.flatMap(([key, spec]) => {
     const name = scopedName(project.name, key);
     const namesake = deployedServices(view, name).find((one) =>
       isAlone(one, get(view, 'project', name)),

@@ -248,7 +248,7 @@ function decideCompared(view: View, comparison: Comparison, idGenerator: IdGener
     ...harms,
     ...inactiveWarnings(view, deployment),
     ...adoptionWarnings(view, deployment),
-    ...namesakeWarnings(view, deployment),
+    ...namesakeWarnings(view, deployment, chosen),
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
