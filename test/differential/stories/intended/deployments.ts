@@ -164,8 +164,12 @@ export const ofDeployments: readonly Intended[] = [
       if (turn.step.includes('--pull always'))
         return isBuilt && /^(?:identity|variables|files)$/.test(aspect);
       // The files that `watch` has copied hide Docker's old code, until their container is replaced.
-      const isUncovered = hasEdited(turn, /watch.* &$/) && hasEdited(turn, /--pull always/);
-      return isBuilt && isUncovered && aspect === 'files' && isSynced(turn, service);
+      const lastBuild = turn.earlier.findLast((one) => /build|watch|--pull always/.test(one)) ?? '';
+      const wasHidden = isSynced(turn, service) && hasEdited(turn, /watch.* &$/);
+      const isUncovered = !isUntouched(turn.docker, service) && !/build|watch/.test(turn.step);
+      return (
+        isBuilt && aspect === 'files' && lastBuild.includes('--pull always') && wasHidden && isUncovered
+      );
     },
   },
   {
