@@ -24,6 +24,7 @@ test.for([
   await run(deploy);
   expect(ids()).toEqual(first);
   await run('service update --env-add A=1 app_web');
+  expect(await run('service inspect --pretty app_web')).toMatch(/Networks:\thost/);
   const [{ Spec }] = JSON.parse(await run('service inspect app_web'));
   expect(Spec.TaskTemplate.Networks).toEqual([{ Target: 'host' }]);
   machines[0].cutPower();

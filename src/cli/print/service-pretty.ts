@@ -1,5 +1,6 @@
 import { bytesSize } from '../../base/units.ts';
 import type { FileReference, Mount, Resource, Service, UpdateConfig } from '../../model/project.ts';
+import { asJoined } from '../service/host-flags.ts';
 import { type DescribedService } from '../service-names.ts';
 import { spanText } from './human.ts';
 import { goTime } from './image-rows.ts';
@@ -11,7 +12,7 @@ export function prettyService({ summary, spec, details }: DescribedService): str
   const { update, mode, replicas } = summary;
   const { deploy } = spec;
   const { volumes, configs, secrets, networks } = details?.definition ?? {};
-  const networkNames = Object.keys(spec.networks ?? {}).map((key) => nameIn(networks, key));
+  const networkNames = Object.keys(asJoined(spec).networks ?? {}).map((key) => nameIn(networks, key));
   const lines = [
     `ID:\t\t${summary.id}`,
     `Name:\t\t${serviceNameOf(summary)}`,
