@@ -197,7 +197,7 @@ export function summaryOf(
   const written = commonWrites(service, (id) => queries.get('volume', id)?.name);
   const project = queries.get('project', projectName);
   // In Swarm, a task only runs once it is healthy.
-  const unready = isOfCompose(service, project) ? ['unhealthy'] : ['unhealthy', 'starting'];
+  const unready = isOfCompose(service, project ?? undefined) ? ['unhealthy'] : ['unhealthy', 'starting'];
   const isRunning = (task: TaskObject): boolean =>
     task.desired === 'running' &&
     task.status.state === 'running' &&
