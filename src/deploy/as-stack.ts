@@ -27,7 +27,7 @@ export function asStack(project: Project): {
     const isMany = replicasIn(given) > 1 || given.deploy?.mode?.startsWith('global') === true;
     if (containerName !== undefined && isMany)
       warnings.push(`service ${name} has several containers; ignoring its container_name`);
-    const service = withHostMode(isMany ? unnamed : given, externalName);
+    const service = withHostMode(isMany ? unnamed : given, externalName, `service ${name}`);
     const restarted = awaited.has(name) ? service : withSwarmRestarts(service);
     const deploy = deployOf(restarted);
     const image = service.image === undefined ? {} : { 'com.docker.stack.image': service.image };

@@ -240,7 +240,8 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
   if (update == null) return null;
   const { state, startedMs, endedMs, message } = update;
   // Scripts would take an earlier rollback for the result of the later deployment.
-  if (state === 'rollback_completed' && isFileDeployedSince(queries, service, startedMs)) return null;
+  if (state === 'rollback_completed' && isFileDeployedSince(queries, service, endedMs ?? Infinity))
+    return null;
   // Docker's clients wait for a node that fits, and would give up on a paused update.
   const wait = service.putMs === undefined ? reasonOfWait(queries.view(), service) : null;
   if (wait === null) return { state, startedMs, endedMs, message };

@@ -76,7 +76,7 @@ export const listFlags: readonly ListFlag[] = [
       if (wanted !== undefined)
         throw usage(
           "--mount: a service can't set the driver, options or labels of a volume",
-          `run \`flotilla volume create --opt KEY=VALUE ${wanted.name}\` first, and mount it without them`,
+          `give them to \`flotilla volume create ${wanted.name}\` first, with --driver, --opt or --label`,
         );
       const targets = added.map((one) => one.target);
       const kept = volumes.filter((one) => !targets.includes(one.target));
