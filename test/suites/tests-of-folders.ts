@@ -73,7 +73,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   'src/cli/commands/deploy': ['e2e/product/output'],
   'src/cli/remote': ['e2e/install/{remote,setup,ssh}'],
   'src/{cluster,graph}': [
-    'e2e/product/{{docker,swarm}-results,migration,new-versions,recreate,shared*,stopped-ports}',
+    'e2e/product/{{docker,swarm}-results,migration,new-versions,recreate,shared*,stopped-ports,swarm-waits}',
     'e2e/cluster/{order,releases,stacks,nodes,flaps,misplaced,preflight}',
     'operators/**/*',
     'sim-operators',
