@@ -253,7 +253,10 @@ function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['
   };
 }
 
-/** A `service update` or `service rollback` of another service also makes a revision, but says nothing about this one. */
+/**
+ * Whether a compose file has been deployed since that time. `service update` and `service rollback` of other services
+ * also make revisions, which don't count.
+ */
 function isFileDeployedSince(queries: Queries, service: ServiceObject, timeMs: number): boolean {
   const isEdited = (one: ServiceObject): boolean =>
     one.putMs !== undefined || one.isRolledBackByHand === true;

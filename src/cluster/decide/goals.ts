@@ -244,7 +244,10 @@ function blockedUpdate(
   return verdict.kind === 'failed' ? { task, error: dependencyError(verdict) } : null;
 }
 
-/** A stopped service reports no failed dependency, but `create` needs the containers that its own ones share. */
+/**
+ * Finds a container that can't be created, because the container whose namespaces or volumes it needs is missing or
+ * stopped. The gate doesn't report that for a stopped service.
+ */
 function uncreatable(view: View, service: ServiceObject, tasks: readonly TaskObject[]): Failure[] {
   const task = tasks.find((one) => one.desired === 'fetched');
   if (task === undefined) return [];

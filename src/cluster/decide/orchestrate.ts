@@ -106,7 +106,7 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
   );
 }
 
-/** Whether a surplus container has to go on serving, because all that stay are still starting. */
+/** Whether a surplus container has to go on serving, because all containers that stay are still starting. */
 function standsIn(
   { view, service }: ServiceContext,
   task: TaskObject,

@@ -138,7 +138,7 @@ export function adoptionWarnings(
   ];
 }
 
-/** `service create` has made a service with the name that one of this stack gets. */
+/** Warns if `service create` has already made a service with the full name of a stack's service. */
 export function namesakeWarnings(
   view: View,
   { project }: Deployment,
