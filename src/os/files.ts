@@ -18,6 +18,7 @@ import {
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { decodeSaved } from '../base/saved-text.ts';
+import { countDeadBytes } from './dead-buffers.ts';
 import { errorName } from './libc.ts';
 import { run } from './spawn.ts';
 
@@ -244,6 +245,7 @@ export async function openGrowing(path: string, mode: number = 0o600): Promise<G
         done += bytesWritten;
         end += bytesWritten;
       }
+      countDeadBytes(chunk.length);
     },
     truncate: async (sizeBytes) => {
       await handle.truncate(sizeBytes);
@@ -285,6 +287,7 @@ export async function* readPieces(
       if (bytesRead === 0) throw Object.assign(new Error(`${path} ends early`), { code: 'EIO' });
       yield buffer.subarray(0, bytesRead);
       done += bytesRead;
+      countDeadBytes(bytesRead);
     }
   } finally {
     await handle.close();

@@ -1,6 +1,7 @@
 // The process that unpacks, packs and compresses layers, one job at a time, so that the daemon's event loop
 // is not blocked.
 import { assert } from '../../base/assert.ts';
+import { freeDeadBuffers } from '../../os/dead-buffers.ts';
 import { serveParent } from '../../os/node-child.ts';
 import { compressLayer } from './compress-layer.ts';
 import { isRecord, numberIn, recordIn, textIn, textOrNull } from '../../base/record.ts';
@@ -71,13 +72,10 @@ async function factsOf(job: JsonRecord): Promise<LayerFacts> {
   );
 }
 
-/**
- * Reports the progress, and frees the buffers that have been written. Node.js would only free them at 64 MB, and a pull
- * runs several of these processes, which could fill a small server.
- */
+/** Reports the progress, and frees the buffers that have been written. */
 function onProgress(readBytes: number): void {
   report({ kind: 'progress', readBytes });
-  globalThis.gc?.({ type: 'minor' });
+  freeDeadBuffers();
 }
 
 function unpackJob(job: JsonRecord): UnpackJob {
