@@ -172,3 +172,14 @@ test.for([
   await run('compose stop');
   await run('compose create');
 });
+
+test('a service without a file uses a volume that exists, and only a file is told to declare it', async () => {
+  const { run, write, mounts } = await published();
+  await run('volume create --label kept=1 data');
+  const mount = '--mount type=volume,src=data,dst=/data';
+  expect(await run(`service create --name one ${mount} ${image}`)).not.toContain('external');
+  expect(await run('service update --env-add A=1 one')).not.toContain('external');
+  expect(mounts()).toEqual(['1 n1 data']);
+  write({ web: { image, volumes: ['data:/data'] } }, { volumes: { data: { name: 'data' } } });
+  expect(await run(deploy)).toContain('volume data exists and belongs to no project');
+});

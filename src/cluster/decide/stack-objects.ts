@@ -321,6 +321,8 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
     if (existing.desired === 'removed') changes.push(patch<'volume'>(existing, { desired: 'present' }));
     if (definition.external === true) continue;
     if (existing.projectName !== project.name) {
+      // A service by itself has no file that could declare the volume.
+      if (context.deployment.workingDir === '') continue;
       diagnostics.push(
         problem({
           severity: 'warning',
