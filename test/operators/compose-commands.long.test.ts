@@ -87,3 +87,17 @@ test('a service that is scaled to 0 needs no image that it may not pull', async 
   expect(running()).toHaveLength(1);
   expect(await attempt('compose up -d --scale idle=1')).toMatch(/^failed.*no such image: absent:1/s);
 });
+
+test('an external network named host fails, with a hint that works', async () => {
+  const { run, attempt, write, release } = await scene();
+  release(1);
+  write(
+    { web: { image, networks: ['outer'] } },
+    { networks: { outer: { name: 'host', external: true } } },
+  );
+  expect((await attempt('compose up -d')).match(/hint: .*/g)).toEqual([
+    'hint: choose another name; for a network mode, use `network_mode` of the service',
+  ]);
+  write({ web: { image, network_mode: 'host' } });
+  await run('compose up -d');
+});

@@ -16,7 +16,7 @@ import { volumeNamed } from './node-bindings.ts';
 import { isAttached } from './reap.ts';
 import { stableText } from './stable-text.ts';
 import { checkMtu, checkPools } from './stack-checks.ts';
-import { networkObject, problem } from './stack-objects.ts';
+import { networkObject, problem, reservedNetworkNames } from './stack-objects.ts';
 import { servicesUsing, userNames } from './users.ts';
 import type { ResourceOwner } from '../../model/services/resource-owner.ts';
 import type { Ownership } from '../../model/access/ownership.ts';
@@ -28,7 +28,6 @@ import { inUseHint } from './members/member-volumes.ts';
  */
 
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9_. -]{0,254}(?<! )$/;
-const reservedNames: ReadonlySet<string> = new Set(['bridge', 'host', 'none', 'default']);
 
 export type Created<Made> = { readonly changes: readonly Change[]; readonly object: Made };
 
@@ -94,7 +93,7 @@ function checkName(
   others: readonly NetworkObject[],
 ): readonly ReturnType<typeof problem>[] {
   const path = `networks.${name}`;
-  if (reservedNames.has(name))
+  if (reservedNetworkNames.has(name))
     return [
       problem({
         code: 'CLUSTER_NAME_IN_USE',

@@ -45,6 +45,8 @@ export type StackContext = {
   readonly idGenerator: IdGenerator;
 };
 
+export const reservedNetworkNames: ReadonlySet<string> = new Set(['bridge', 'host', 'none', 'default']);
+
 export function problem(
   fields: Pick<Diagnostic, 'code' | 'message' | 'fact' | 'path'> & {
     readonly hint?: string;
@@ -89,7 +91,9 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
             message: isStandalone(project.name)
               ? `network ${name} not found`
               : `network ${name} declared as external, but could not be found`,
-            hint: creationHint(project.name, `network create ${name}`),
+            ...(!reservedNetworkNames.has(name) && {
+              hint: creationHint(project.name, `network create ${name}`),
+            }),
             path: `networks.${key}`,
           }),
         );
