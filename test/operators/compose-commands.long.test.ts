@@ -101,3 +101,17 @@ test('an external network named host fails, with a hint that works', async () =>
   write({ web: { image, network_mode: 'host' } });
   await run('compose up -d');
 });
+
+test.for([
+  ['compose down --rmi all', ['web']],
+  ['compose --dry-run down --rmi all', ['web']],
+  ['compose --profile debug down --rmi all', ['tool', 'web']],
+  ['compose down --rmi all tool', ['tool']],
+] as const)('`%s` removes the images %j, if tool has a profile', async ([line, removed]) => {
+  const { run, write, release } = await scene();
+  release(1);
+  release(1, 'tool');
+  write({ web: { image }, tool: { image: 'tool:latest', profiles: ['debug'] } });
+  await run('compose --profile debug up -d');
+  expect((await run(line)).match(/(?<=Image )\w+(?=:latest +Removed)/g)).toEqual(removed);
+});

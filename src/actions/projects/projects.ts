@@ -214,7 +214,7 @@ async function* down(
   body: DownRequest,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const services = body.services ?? [];
-  const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
+  const named = imagesOf(context, projectName, body);
   const areAllKept =
     body.volumes === true && keepsAllVolumes(context.queries.view(), projectName, services);
   const anonymousVolumes = await protectedVolumesOf(context, projectName, { areAllKept });
@@ -260,16 +260,20 @@ async function* down(
   );
 }
 
+/** If the files are known, only they say whether a service's profile is active. */
 function imagesOf(
   context: ManagerContext,
   projectName: string,
-  services: readonly string[],
+  { services = [], knownImages }: DownRequest,
 ): readonly string[] {
-  const images = context.queries
+  const deployed = context.queries
     .services(projectName)
-    .filter((one) => services.length === 0 || services.includes(one.name))
-    .flatMap((one) => (one.spec.image === undefined ? [] : [one.spec.image]));
-  return images;
+    .filter(({ name, spec }) =>
+      services.length > 0
+        ? services.includes(name)
+        : knownImages === undefined || !spec.profiles?.length,
+    );
+  return [...deployed.flatMap((one) => one.spec.image ?? []), ...(knownImages ?? [])];
 }
 
 async function* removeImages(
