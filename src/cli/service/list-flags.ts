@@ -203,8 +203,6 @@ function placement<Value>(
         deploy: { ...deploy, placement: list.length === 0 ? others : { ...others, [key]: list } },
       };
     };
-  const except = (list: readonly unknown[], others: readonly unknown[]): readonly unknown[] =>
-    list.filter((one) => !others.some((other) => isEqual(one, other)));
   return {
     name,
     value: 'list',
@@ -212,6 +210,10 @@ function placement<Value>(
     add: change((known, given) => [...known, ...except(given, known)]),
     remove: change(except),
   };
+}
+
+export function except(list: readonly unknown[] = [], others: readonly unknown[] = []): unknown[] {
+  return list.filter((one) => !others.some((other) => isEqual(one, other)));
 }
 
 function without<Value>(

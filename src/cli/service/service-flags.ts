@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { isEqual } from '../../base/record.ts';
 import { optionKey } from '../option-key.ts';
 import type { Service } from '../../model/project.ts';
 import { textList } from '../compose/options.ts';
@@ -7,7 +6,7 @@ import type { CliContext } from '../context.ts';
 import { collectText } from '../filters.ts';
 import { readPairs } from '../read-pairs.ts';
 import { declareRefused, type RefusedFlags } from '../refuse-flags.ts';
-import { listFlags } from './list-flags.ts';
+import { except, listFlags } from './list-flags.ts';
 import { singleFlags, switchFlags } from './single-flags.ts';
 import { capabilitiesWith } from '../../model/services/capability-flags.ts';
 
@@ -109,10 +108,9 @@ export function withFlags(
 
 /** The lists that the flags have only put in another order, which would replace the containers for nothing. */
 function listsToKeep(known: Service, next: Service): Partial<Service> {
-  const hasAll = (list: readonly unknown[] = [], entries: readonly unknown[] = []): boolean =>
-    entries.every((one) => list.some((other) => isEqual(one, other)));
   const keys = (['volumes', 'ports', 'secrets', 'configs'] as const).filter(
-    (key) => key in known && hasAll(known[key], next[key]) && hasAll(next[key], known[key]),
+    (key) =>
+      key in known && except(known[key], next[key]).length + except(next[key], known[key]).length === 0,
   );
   return Object.fromEntries(keys.map((key) => [key, known[key]]));
 }
