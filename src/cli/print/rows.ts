@@ -29,15 +29,15 @@ export function formatRows(
 ): string {
   // A shell passes `\t` on unchanged.
   const requested = format.trim().replace(/\\t/g, '\t').replace(/\\n/g, '\n');
-  if (requested === '' || requested === 'table') {
+  const isTable = isTableFormat(format);
+  const source = isTable ? requested.slice('table'.length).trim() : requested;
+  if (source === '')
     return formatTable(
       shown.map((field) => columns[field] ?? field),
       rows.map((row) => shown.map((field) => row[field] ?? '')),
     );
-  }
   if (requested === 'json') return rows.map((row) => `${JSON.stringify(sorted(row))}\n`).join('');
-  const isTable = isTableFormat(requested);
-  const template = compileTemplate(isTable ? requested.slice('table'.length).trim() : requested);
+  const template = compileTemplate(source);
   const listsAt = (index: number | null): object =>
     Object.fromEntries(
       Object.entries(lists).map(([field, all]) => [field, index === null ? [] : all[index]]),
