@@ -11,7 +11,7 @@ import type { Deployment } from '../../model/deployment.ts';
 import { isDockersSocket, usualSockets } from '../../model/services/docker-socket.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
-import { hasTriggers } from '../../model/services/service-kinds.ts';
+import { isScaledToZero } from '../../model/services/service-kinds.ts';
 import { isPullDue, pullPolicyOf } from '../../model/services/pull-policy.ts';
 import { existing } from '../../os/doctor-disk.ts';
 import { findProgram } from '../../os/machine.ts';
@@ -56,7 +56,7 @@ export async function* preflight(
   const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
   // A service that is scaled to 0 needs nothing yet.
   const services = startedServices(deployment)
-    .filter((one) => !isScaledToZero(one, deployment))
+    .filter((one) => isToRun(one, deployment))
     .map(([name, one]): Named => [name, isOnlyCreated ? { ...one, ports: [] } : one]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
@@ -116,7 +116,7 @@ export function wantedImages(
   const images = new Map<string, WantedImage & { readonly path: string; readonly isBuilt: boolean }>();
   // As in Docker, a service that is scaled to 0 pulls its images, but doesn't need them if it may not pull.
   const services = startedServices(deployment).filter(
-    (one) => !isScaledToZero(one, deployment) || pullPolicyOf(one[1], deployment.options) !== 'never',
+    (one) => isToRun(one, deployment) || pullPolicyOf(one[1], deployment.options) !== 'never',
   );
   for (const [name, service] of services) {
     if (service.image === undefined) continue;
@@ -151,8 +151,8 @@ export function startedServices({ project, options }: Deployment): readonly Name
   });
 }
 
-function isScaledToZero([name, service]: Named, { options }: Deployment): boolean {
-  return !hasTriggers(service) && replicasOf(name, service, options) === 0;
+function isToRun([name, spec]: Named, { options }: Deployment): boolean {
+  return !isScaledToZero({ spec, replicas: replicasOf(name, spec, options) });
 }
 
 /** A proxy that reads Docker's socket would not see its neighbours. */

@@ -16,7 +16,12 @@ export function hasTriggers({ triggers }: Pick<Service, 'triggers'>): boolean {
   return triggers !== undefined;
 }
 
-/** Marks the copy of such a job that is one run of it. As an extension, it passes nodes of any version. */
+/** A job with triggers has no replicas either, but still runs. */
+export function isScaledToZero({ spec, replicas }: Pick<ServiceObject, 'spec' | 'replicas'>): boolean {
+  return replicas === 0 && !hasTriggers(spec);
+}
+
+/** Marks the copy of a job with triggers that is one run of it. As an extension, it passes nodes of any version. */
 export const jobRunKey = 'x-flotilla-job-run';
 
 export function isJobRun({ spec, run }: Pick<ServiceObject, 'spec' | 'run'>): boolean {

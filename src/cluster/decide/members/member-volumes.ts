@@ -1,7 +1,7 @@
 import { isReplicated } from '../../../model/backups/backup-key.ts';
 import type { NodeData } from '../../../model/data/data-record.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
-import { hasTriggers } from '../../../model/services/service-kinds.ts';
+import { isScaledToZero } from '../../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isTemplate, volumeIdOf } from '../../lower/templates.ts';
 import { allOf, get, revisionsOfProject, type View } from '../../state/view.ts';
@@ -64,11 +64,10 @@ export function renewCommandOf(view: View, name: string): string | null {
 /** What to do about a volume that can't be removed because it is in use. A service without containers still uses it. */
 export function inUseHint(view: View, name: string, users: readonly ServiceObject[] = []): string {
   const renew = renewCommandOf(view, name);
-  const isScaledToZero =
-    users.length > 0 && users.every((one) => one.replicas === 0 && !hasTriggers(one.spec));
-  const removal = isScaledToZero
-    ? 'remove these services first, with `flotilla service rm`'
-    : 'remove these containers first';
+  const removal =
+    users.length > 0 && users.every(isScaledToZero)
+      ? 'remove these services first, with `flotilla service rm`'
+      : 'remove these containers first';
   return `${removal}${renew === null ? '' : `; or, to give its replica an empty volume: ${renew}`}`;
 }
 
