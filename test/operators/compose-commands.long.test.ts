@@ -115,3 +115,27 @@ test.for([
   await run('compose --profile debug up -d');
   expect((await run(line)).match(/(?<=Image )\w+(?=:latest +Removed)/g)).toEqual(removed);
 });
+
+test('no list calls a stopped container healthy, on any node', async () => {
+  const { run, write, release } = await scene('worker');
+  release(1);
+  write({ web: { image, healthcheck: { test: ['CMD', 'true'] }, deploy: { mode: 'global' } } });
+  const shown = async () => [
+    await run('compose ps -a --format {{.State}}:{{.Health}}'),
+    await run('ps -a -f health=healthy --format {{.State}}'),
+  ];
+  await run('compose up -d --wait');
+  expect(await shown()).toEqual(['running:healthy\nrunning:healthy', 'running']);
+  await run('compose stop');
+  expect(await shown()).toEqual(['exited:\nexited:', '']);
+});
+
+test('`ps --orphans=false` leaves out a service of an inactive profile, unless it is named', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ web: { image }, tool: { image, profiles: ['debug'] } });
+  await run('compose --profile debug up -d');
+  expect(await run('compose ps --services')).toBe('tool\nweb');
+  expect(await run('compose ps --services --orphans=false')).toBe('web');
+  expect(await run('compose ps --services --orphans=false tool')).toBe('tool');
+});

@@ -13,7 +13,7 @@ import { addressesOn, endpointsOf, networkModeOf } from './endpoints.ts';
 import { failedStartOf } from './failed-starts.ts';
 import { hostConfigOf, requestedMounts, requestedPorts } from './host-config.ts';
 import { execIdsOf } from './prepared-execs.ts';
-import { isRestarting, portsOf, publishedPortsOf, specOf } from './summaries.ts';
+import { isRestarting, portsOf, publishedPortsOf, shownHealth, specOf } from './summaries.ts';
 
 export type InspectOptions = {
   readonly engine: Engine;
@@ -165,9 +165,9 @@ function healthOf({
     ExitCode: one.exitCode,
     Output: one.output,
   }));
-  // As in Docker: otherwise, a script that waits for `healthy` would accept a container that has exited.
-  const Status = state === 'exited' ? 'unhealthy' : health;
-  return { Health: { Status, FailingStreak: failingStreak, Log: lines } };
+  return {
+    Health: { Status: shownHealth({ state, health }), FailingStreak: failingStreak, Log: lines },
+  };
 }
 
 function configOf(

@@ -172,7 +172,7 @@ function remoteSummaryOf(queries: Queries, task: TaskObject): ContainerSummary {
     finishedMs: status.finishedMs,
     state,
     exitCode: status.exitCode,
-    health: status.health,
+    health: shownHealth({ state, health: status.health }),
     ports: isRunning
       ? portsOf(publishedPortsOf(task), [...(status.image?.exposedPorts ?? []), ...(spec?.expose ?? [])])
       : [],
@@ -231,7 +231,7 @@ function summaryOf(
     finishedMs: container?.finishedMs ?? null,
     state: stateOf(container, task),
     exitCode: container?.exitCode ?? null,
-    health: container?.health ?? 'none',
+    health: container === null ? 'none' : shownHealth(container),
     // The ports of a stopped container are free for others.
     ports:
       container === null || container.state === 'exited' || container.state === 'created'
@@ -280,6 +280,14 @@ export function isRestarting({ state }: ContainerInfo, task: TaskObject | null):
   return (
     task.status.state === 'restarting' || (task.status.state === 'starting' && task.status.restarts > 0)
   );
+}
+
+/** A container that has exited is unhealthy, as in Docker, so that no script takes it for a working one. */
+export function shownHealth({
+  state,
+  health,
+}: Pick<ContainerSummary, 'state' | 'health'>): ContainerSummary['health'] {
+  return health !== 'none' && (state === 'exited' || state === 'restarting') ? 'unhealthy' : health;
 }
 
 function stateOf(container: ContainerInfo | null, task: TaskObject | null): ContainerSummary['state'] {

@@ -5,7 +5,7 @@ import { readFilters } from '../filters.ts';
 import { composeColumns, containerRow } from '../print/container-rows.ts';
 import { commandText } from '../print/human.ts';
 import { formatRows } from '../print/rows.ts';
-import { checkServices, projectNameOf } from './project-name.ts';
+import { activeProjectOf, checkServices } from './project-name.ts';
 import { text, textList } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
@@ -23,7 +23,7 @@ export async function ps(
     await context.err.write(
       `warning: no container can have the status "${status}"; use one of ${containerStates.join(', ')}\n`,
     );
-  const project = await projectNameOf(context, flags);
+  const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   await checkServices(client, project, services);
   const all = filters.has('status') || options['all'] === true;

@@ -55,7 +55,7 @@ export function containerRow(
     Name: one.name,
     Service: one.serviceName ?? '',
     Project: one.projectName ?? '',
-    Health: one.health === 'none' ? '' : one.health,
+    Health: one.state !== 'running' || one.health === 'none' ? '' : one.health,
     ExitCode: String(one.exitCode ?? 0),
   };
 }
