@@ -3,6 +3,7 @@ import { get, taskOfContainer } from '../../src/cluster/state/view.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { isUp } from '../../src/model/container.ts';
 import { violationsOf } from '../differential/stories/laws.ts';
+import { isQuestion } from '../differential/stories/questions.ts';
 import { repository } from '../differential/stories/registry.ts';
 import type { Container, Scene } from '../differential/stories/scene.ts';
 import { storyOf } from '../differential/stories/story.ts';
@@ -29,7 +30,7 @@ const restMs = 40_000;
 /** The steps of a Swarm story. Each deployment is followed by a lost node or a reboot now and then. */
 function stepsOf({ world }: Stage, seed: number): string[] {
   return storyOf('swarm', seed)
-    .filter((step) => !unsimulated.test(step))
+    .filter((step) => !unsimulated.test(step) && !isQuestion(step))
     .map((step) => step.replace(mergedFile, 'compose.yaml'))
     .flatMap((step) =>
       isEdit(step) ? [step] : [step, ...pick(world.random, [[], [], [], ['lose-node']])],

@@ -53,6 +53,11 @@ export function differencesOf({ step, docker, ours }: Turn): Difference[] {
   return all;
 }
 
+export function answerDifferenceOf({ docker, ours }: Turn): Difference[] {
+  const of = ({ code, answer = '' }: Outcome): string => (code === 0 ? answer : 'an error');
+  return differing('answer', '', of(docker), of(ours));
+}
+
 /** Whether both engines had the same containers before the step, so that they should agree after it. */
 export function beganAlike(turn: Turn): boolean {
   return servicesIn(turn.docker.before, turn.ours.before).every((service) =>

@@ -51,7 +51,7 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
     return ours === serving(tasks.length);
   // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
   if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
-    return ours.replace(/(published=)\d+\/tcp,/, '$1') === difference.docker;
+    return [/\d+\/tcp,/, /,\d+\/udp/].some((lost) => ours.replace(lost, '') === difference.docker);
   // After a failed `up`, the daemon may finish a container that Compose has asked for.
   if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
     return containersOf(docker.before, service).length === 0;

@@ -1,10 +1,18 @@
 import type { Step } from '../steps.ts';
-import { beganAlike, type Difference, differencesOf, isTelling } from './differences.ts';
+import {
+  answerDifferenceOf,
+  beganAlike,
+  type Difference,
+  differencesOf,
+  isTelling,
+} from './differences.ts';
 import { isFaultOfDocker } from './docker-faults.ts';
 import { intended } from './intended.ts';
+import { ofAnswers } from './intended/answers.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
+import { isQuestion } from './questions.ts';
 import type { Outcome, Reference } from './reference.ts';
 import { answerOn, answerTo, type Container, type Scene, sharedAlias } from './scene.ts';
 import type { Stage } from './stages.ts';
@@ -45,6 +53,7 @@ export async function judge(
   const player = await Player.on(stage);
   const failures: Failure[] = [];
   const turns: Turn[] = [];
+  const questions: Turn[] = [];
   let before = await player.look();
   for (const [index, step] of steps.entries()) {
     const result = await player.play(step);
@@ -62,6 +71,13 @@ export async function judge(
           ? turns.at(-1)?.ours
           : undefined,
     });
+    if (isQuestion(step)) {
+      const turn = await look();
+      questions.push(turn);
+      if (isAnswerable(turn, turns))
+        failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn })));
+      continue;
+    }
     const { turn, findings } = await settled(look, async (one) =>
       [
         ...unexplained(one, turns),
@@ -82,8 +98,10 @@ export async function judge(
   await player.end();
   return {
     failures,
-    turns,
-    compared: turns.filter((one) => isComparable(one) && beganAlike(one)).length,
+    turns: [...turns, ...questions].sort((one, other) => one.earlier.length - other.earlier.length),
+    compared:
+      turns.filter((one) => isComparable(one) && beganAlike(one)).length +
+      questions.filter((one) => isAnswerable(one, turns)).length,
   };
 }
 
@@ -120,6 +138,27 @@ function isUpOrDown(step: Step): boolean {
 
 function isComposeOnStack({ step, earlier }: Turn): boolean {
   return step.startsWith('compose ') && earlier.some((one) => one.startsWith('stack '));
+}
+
+/** Whether both engines have had the same results so far, and nothing changes by itself. */
+function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
+  const isRestless = ({ state }: Container): boolean => /^(?:starting|crashing|unhealthy)$/.test(state);
+  const scenes = [question.docker, question.ours].flatMap(({ before, after }) => [before, after]);
+  return (
+    [...former, question].every(
+      (one) =>
+        isComparable(one) &&
+        differencesOf(one).every(
+          ({ aspect }) => aspect === 'identity' || (one === question && aspect === 'exit'),
+        ),
+    ) && !scenes.some(({ containers }) => containers.some(isRestless))
+  );
+}
+
+function wrongAnswers(turn: Turn): Finding[] {
+  return answerDifferenceOf(turn).filter(
+    (one) => !ofAnswers.some(({ explains }) => explains(one, turn)),
+  );
 }
 
 function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {

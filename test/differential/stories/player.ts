@@ -7,6 +7,7 @@ import { type Ran, runProcess } from '../../run-process.ts';
 import { signalIfThere } from '../../processes.ts';
 import type { Step } from '../steps.ts';
 import { pauseSince, stretched, untilIdle } from './load.ts';
+import { answerIn, isQuestion } from './questions.ts';
 import { listenIn, repository } from './registry.ts';
 import { type Container, markData, type Scene, sceneOf, unmarked } from './scene.ts';
 import type { Stage } from './stages.ts';
@@ -22,7 +23,11 @@ import {
 } from './workspace.ts';
 
 /** `progress` has the lines about containers, such as `app-web-1 Recreated`. */
-export type Result = Pick<Ran, 'code' | 'stderr'> & { readonly progress?: readonly string[] };
+export type Result = Pick<Ran, 'code' | 'stderr'> & {
+  readonly progress?: readonly string[];
+  /** What a question has printed. */
+  readonly answer?: string;
+};
 
 const commandMs = 45_000;
 /** A command in the background has done its work if it prints nothing for this long. */
@@ -73,7 +78,7 @@ export class Player {
     if (step.startsWith('note-image ')) return this.#noteImage(step.split(' ')[1]);
     if (step.includes(mergedFile)) await this.#merge();
     const args = step
-      .replace(/^interrupt | &$/, '')
+      .replace(/^interrupt |^ask | &$/, '')
       .replace(/@(\w+)\.task/, (_, service) => firstOf(before, service)?.taskName ?? 'absent')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service)?.id ?? 'absent')
       .replace(notedImage, this.#notedImage)
@@ -83,6 +88,7 @@ export class Player {
     const ended = runProcess(() => child, {
       timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),
     });
+    if (isQuestion(step)) return { ...resultOf(await ended), answer: answerIn((await ended).stdout) };
     if (!/^interrupt | &$/.test(step)) return resultOf(await ended);
     this.#background = { child, ended };
     for (const stream of [child.stdout, child.stderr])

@@ -4,6 +4,7 @@ import type { Step } from '../steps.ts';
 import type { Kind } from './edits.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player, type Result } from './player.ts';
+import { isQuestion } from './questions.ts';
 import type { Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
 import { isBroken } from './workspace.ts';
@@ -33,6 +34,10 @@ export async function playOnDocker(
     while (result?.stderr.includes('update out of sequence') === true) result = await player.play(step);
     if (result === null) {
       outcomes.push(null);
+      continue;
+    }
+    if (isQuestion(step)) {
+      outcomes.push({ ...result, before, after: await player.look(), ports: {} });
       continue;
     }
     const removed = result.code === 0 ? /^stack rm (\w+)/.exec(step)?.[1] : undefined;

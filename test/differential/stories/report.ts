@@ -30,8 +30,8 @@ export function stepsUpTo({ earlier, step }: Turn): Step[] {
 
 /** Each command with its result on both engines, and the last compose file. */
 export function transcriptOf(turns: readonly Turn[]): string {
-  const linesOf = (name: string, { code, stderr, after }: Outcome): string[] => [
-    `  ${name} exits with ${code}`,
+  const linesOf = (name: string, { code, stderr, after, answer }: Outcome): string[] => [
+    `  ${name} exits with ${code}${answer === undefined ? '' : `, and prints: ${answer}`}`,
     ...(stderr.match(/.+/g) ?? []).map((line) => `    | ${line}`),
     ...after.containers.map(
       ({ name: own, id, state, variables, files, data }) =>

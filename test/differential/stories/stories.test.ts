@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { intended } from './intended.ts';
+import { ofAnswers } from './intended/answers.ts';
 import { violationsOf } from './laws.ts';
 import { shorten } from './shorten.ts';
 import { storyOf } from './story.ts';
@@ -12,7 +13,9 @@ test('the manual states each intended difference', () => {
   const manual = ['migrating', 'updates', 'cluster', 'data', 'internals/conformance']
     .map((page) => readFileSync(join(import.meta.dirname, `../../../docs/${page}.md`), 'utf8'))
     .join('');
-  expect(intended.map((one) => one.quote).filter((quote) => !manual.includes(quote))).toEqual([]);
+  expect(
+    [...intended, ...ofAnswers].map((one) => one.quote).filter((quote) => !manual.includes(quote)),
+  ).toEqual([]);
 });
 
 test('a seed always gives the same story', () => {

@@ -3,6 +3,7 @@ import { pick, type Step } from '../steps.ts';
 import { deployment } from './commands.ts';
 import { chance, type Drawing, type Kind, newService, serviceNames } from './edits.ts';
 import { episode, failure } from './episodes.ts';
+import { questionsOf } from './questions.ts';
 import { themes } from './themes.ts';
 import { edited, emptyWorkspace, isEdit } from './workspace.ts';
 
@@ -43,5 +44,6 @@ function* stepsOf(now: () => Drawing): Generator<Step> {
   else yield kind === 'compose' ? `compose ${profile}up -d` : deployment(now());
   for (let version = 3; steps.filter((one) => !isEdit(one)).length < commandsMax; version += 1)
     yield* episode(now, version);
+  yield* questionsOf(now());
   yield 'reboot';
 }

@@ -37,7 +37,7 @@ export function serves(scene: Scene, service: string): boolean {
 export function verbOf(step: Step): string {
   const plain = step.replace(/--profile tools |--dry-run |--env-file typo.env /g, '');
   return (
-    /^(?:interrupt )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
+    /^(?:interrupt |ask )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
       plain,
     )?.[0] ?? ''
   );

@@ -187,9 +187,13 @@ export const ofDeployments: readonly Intended[] = [
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
       // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
+      // It also gets the changes that a failed `up` has left waiting for the owner.
+      const isChanged =
+        /^(?:variables|data)$/.test(aspect) && /--scale \w+=0/.test(turn.earlier.at(-1) ?? '');
       const isOfReplacement =
         aspect === 'identity' ||
-        ((aspect === 'files' || followsHostName(one, turn)) && isUntouched(turn.docker, service));
+        ((aspect === 'files' || isChanged || followsHostName(one, turn)) &&
+          isUntouched(turn.docker, service));
       return isOfReplacement && needsOf({ network_mode, volumes_from }).some(isRenewed);
     },
   },

@@ -1,0 +1,19 @@
+import type { Intended } from './rule.ts';
+
+/** The questions that Flotilla answers differently on purpose. */
+export const ofAnswers: readonly Intended[] = [
+  {
+    quote: '`service inspect` shows a tag without its digest.',
+    explains: ({ docker, ours }) => docker.replaceAll('@sha256:ID', '') === ours,
+  },
+  {
+    quote: 'Some harmless calls that Docker refuses succeed',
+    explains: ({ ours }, { docker }) =>
+      (ours === '' && docker.stderr.includes('nothing found in stack')) ||
+      (ours === '<no value>' && /nil pointer evaluating|map has no entry/.test(docker.stderr)),
+  },
+  {
+    quote: 'The secrets and configs of a stack lack the label',
+    explains: ({ ours }, { step }) => ours === '' && /^ask (?:secret|config) ls .* -f label=/.test(step),
+  },
+];
