@@ -61,7 +61,7 @@ export async function judge(
     if (result === null || docker === null) continue;
     const look = async (): Promise<Turn> => ({
       step,
-      earlier: steps.slice(0, index),
+      earlier: steps.slice(0, index).filter((one) => !isQuestion(one)),
       workspace: player.workspace,
       docker,
       ours: { ...result, before, after: await player.look() },
@@ -98,7 +98,7 @@ export async function judge(
   await player.end();
   return {
     failures,
-    turns: [...turns, ...questions].sort((one, other) => one.earlier.length - other.earlier.length),
+    turns: [...questions, ...turns].sort((one, other) => one.earlier.length - other.earlier.length),
     compared:
       turns.filter((one) => isComparable(one) && beganAlike(one)).length +
       questions.filter((one) => isAnswerable(one, turns)).length,

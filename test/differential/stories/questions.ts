@@ -1,12 +1,15 @@
+import { seededRandom } from '../../fakes/seeded-random.ts';
 import { pick, type Step } from '../steps.ts';
 import { containerOf, type Drawing, ports, someService } from './edits.ts';
 import { projectOf } from './workspace.ts';
 
 // What scripts ask an engine, from Docker's help. `ask` before a command compares what it prints.
 
-const questionCount = 12;
+const questionCount = 6;
 
-export function questionsOf(drawing: Drawing): Step[] {
+/** They have their own random numbers, so that a new question changes no story. */
+export function questionsOf(story: Drawing, seed: number): Step[] {
+  const drawing = { ...story, random: seededRandom(seed * 1000 + story.steps.length) };
   const draw = drawing.kind === 'compose' ? composeQuestion : swarmQuestion;
   return Array.from({ length: questionCount }, () => `ask ${draw(drawing)}`);
 }

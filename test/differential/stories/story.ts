@@ -3,7 +3,7 @@ import { pick, type Step } from '../steps.ts';
 import { deployment } from './commands.ts';
 import { chance, type Drawing, type Kind, newService, serviceNames } from './edits.ts';
 import { episode, failure } from './episodes.ts';
-import { questionsOf } from './questions.ts';
+import { isQuestion, questionsOf } from './questions.ts';
 import { themes } from './themes.ts';
 import { edited, emptyWorkspace, isEdit } from './workspace.ts';
 
@@ -14,16 +14,17 @@ const commandsMax = 8;
 export function storyOf(kind: Kind, seed: number): Step[] {
   const random = seededRandom(seed);
   const theme = themes[kind][seed % themes[kind].length];
-  const steps: Step[] = [];
+  const [all, steps]: Step[][] = [[], []];
   let workspace = emptyWorkspace;
-  for (const step of stepsOf(() => ({ random, kind, theme, workspace, steps }))) {
-    steps.push(step);
+  for (const step of stepsOf(() => ({ random, kind, theme, workspace, steps }), seed)) {
+    all.push(step);
+    if (!isQuestion(step)) steps.push(step);
     workspace = edited(workspace, step);
   }
-  return steps;
+  return all;
 }
 
-function* stepsOf(now: () => Drawing): Generator<Step> {
+function* stepsOf(now: () => Drawing, seed: number): Generator<Step> {
   const { random, kind, theme, steps } = now();
   const count = pick(random, [2, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, 6]);
   const percentOf = (kindOfService: string): number => (theme.keys.test(kindOfService) ? 85 : 8);
@@ -42,8 +43,9 @@ function* stepsOf(now: () => Drawing): Generator<Step> {
   const profile = steps.some((one) => one.includes('.profiles')) ? '--profile tools ' : '';
   if (chance(random, theme.episodes.includes('failure') ? 20 : 2)) yield* failure(now, 2);
   else yield kind === 'compose' ? `compose ${profile}up -d` : deployment(now());
+  yield* questionsOf(now(), seed);
   for (let version = 3; steps.filter((one) => !isEdit(one)).length < commandsMax; version += 1)
     yield* episode(now, version);
-  yield* questionsOf(now());
+  yield* questionsOf(now(), seed);
   yield 'reboot';
 }

@@ -10,7 +10,17 @@ export const ofAnswers: readonly Intended[] = [
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: ({ ours }, { docker }) =>
       (ours === '' && docker.stderr.includes('nothing found in stack')) ||
-      (ours === '<no value>' && /nil pointer evaluating|map has no entry/.test(docker.stderr)),
+      (/^(?:<no value>|completed)$/.test(ours) &&
+        /nil pointer evaluating|map has no entry/.test(docker.stderr)),
+  },
+  {
+    quote: '`monitor` is 0 s by default',
+    explains: ({ docker, ours }) => docker === 'updating' && ours === 'completed',
+  },
+  {
+    quote: '`service ps` numbers the containers of a global service',
+    explains: ({ docker, ours }, { step }) =>
+      /^ask (?:service|stack) ps /.test(step) && docker.replaceAll('.ID', '.1') === ours,
   },
   {
     quote: 'The secrets and configs of a stack lack the label',

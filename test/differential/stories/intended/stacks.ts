@@ -220,4 +220,14 @@ export const ofStacks: readonly Intended[] = [
       !step.startsWith('compose ') &&
       earlier.some((one) => /mode\W+host/.test(one)),
   },
+  {
+    quote: 'With `condition: none`, an unhealthy container of a stack keeps running',
+    explains: ({ aspect }, { step, docker, ours }) =>
+      aspect === 'exit' &&
+      docker.stderr.includes('No such container: absent') &&
+      ours.before.containers.some(
+        ({ service, state, policy }) =>
+          step.includes(`@${service}`) && state === 'unhealthy' && policy === 'no',
+      ),
+  },
 ];
