@@ -48,3 +48,16 @@ test('`config ls` says which version of a config is in use', async () => {
   expect(await run(`config inspect --pretty ${id}`)).toMatch(/two$/);
   expect(await run('config ls -q')).not.toContain('versions');
 });
+
+test('`service ls` counts completed jobs as Swarm does', async () => {
+  const { run, write, release, world } = await published();
+  release(1, 'once', 'finishes');
+  const job = (mode: string) => ({ image: 'once:latest', deploy: { mode } });
+  write({ each: job('global-job'), one: job('replicated-job') });
+  await run(deploy);
+  await world.pass(10_000);
+  expect((await run('service ls --format {{.Replicas}}')).split('\n')).toEqual([
+    '0/0 (1/1 completed)',
+    '0/1 (1/1 completed)',
+  ]);
+});

@@ -1,4 +1,5 @@
 import type { ServiceSummary } from '../../api/services.ts';
+import { desiredTasks } from '../../docker/swarm/services.ts';
 import type { Columns, Row } from './rows.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
 
@@ -24,17 +25,10 @@ export function serviceRow(one: ServiceSummary): Row {
 }
 
 /** `2/3`; of a job `0/3 (1/3 completed)`. */
-function replicasText({
-  desired,
-  replicas,
-  runningReplicas,
-  completedReplicas,
-}: ServiceSummary): string {
-  const count = desired === 'running' ? replicas : 0;
-  const running = `${runningReplicas}/${count}`;
-  return completedReplicas === undefined
-    ? running
-    : `${running} (${completedReplicas}/${count} completed)`;
+function replicasText(one: ServiceSummary): string {
+  const running = `${one.runningReplicas}/${desiredTasks(one)}`;
+  if (one.completedReplicas === undefined) return running;
+  return `${running} (${one.completedReplicas}/${one.desired === 'running' ? one.replicas : 0} completed)`;
 }
 
 function portText({

@@ -66,6 +66,17 @@ function withDefaults(given: Json, usual: Json): Json {
   return { ...given, ...Object.fromEntries(filled) };
 }
 
+/** The second number of `service ls`. As in Swarm, only a global job subtracts the containers that have completed. */
+export function desiredTasks({
+  desired,
+  mode,
+  replicas,
+  completedReplicas = 0,
+}: ServiceSummary): number {
+  if (desired !== 'running') return 0;
+  return mode === 'global job' ? replicas - completedReplicas : replicas;
+}
+
 export function serviceJson(
   details: ServiceDetails,
   networks: readonly NetworkDetails[],
@@ -77,7 +88,6 @@ export function serviceJson(
   const { summary, definition, previous } = details;
   const { update, completedReplicas: completed = 0 } = summary;
   const spec = serviceSpec(summary, definition, hasDefaults);
-  const wanted = summary.desired === 'running' ? summary.replicas - completed : 0;
   return {
     ...metaOf(summary),
     Spec: spec,
@@ -99,7 +109,11 @@ export function serviceJson(
       // Clients follow the tasks of a job, and take an update for the end of their wait.
       UpdateStatus: update === null || summary.mode.endsWith('job') ? undefined : updateStatus(update),
       ServiceStatus: hasStatus
-        ? { RunningTasks: summary.runningReplicas, DesiredTasks: wanted, CompletedTasks: completed }
+        ? {
+            RunningTasks: summary.runningReplicas,
+            DesiredTasks: desiredTasks(summary),
+            CompletedTasks: completed,
+          }
         : undefined,
       JobStatus: summary.mode.endsWith('job')
         ? {
