@@ -1,3 +1,4 @@
+import { checkoutOf } from '../workspace.ts';
 import type { Intended } from './rule.ts';
 
 /** The questions that Flotilla answers differently on purpose. */
@@ -21,6 +22,20 @@ export const ofAnswers: readonly Intended[] = [
     quote: '`service ps` numbers the containers of a global service',
     explains: ({ docker, ours }, { step }) =>
       /^ask (?:service|stack) ps /.test(step) && docker.replaceAll('.ID', '.1') === ours,
+  },
+  {
+    quote: '`service ls` also shows the ports with `mode: host`',
+    explains: ({ docker, ours }, turn) => {
+      const inHostMode = Object.values(checkoutOf(turn.workspace).model.services).flatMap(
+        ({ ports = [] }) =>
+          ports.flatMap((one) => (one.mode === 'host' ? `*:${one.published}->${one.target}/tcp` : [])),
+      );
+      const shown = ours.replaceAll('127.0.0.1:', '*:');
+      return (
+        turn.step.endsWith('{{.Ports}}') &&
+        inHostMode.reduce((text, one) => text.replace(one, ''), shown) === docker
+      );
+    },
   },
   {
     quote: 'The secrets and configs of a stack lack the label',
