@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import type { ServiceSummary } from '../api/services.ts';
+import { compareText } from '../base/compare-text.ts';
+import { serviceNameOf } from '../model/services/names.ts';
 import { formatFlag } from './compose/options.ts';
 import type { CliContext } from './context.ts';
 import { listText } from './print/rows.ts';
@@ -22,6 +24,9 @@ export function printServices(
   options: Readonly<Record<string, unknown>>,
   filters: Filters,
 ): void {
-  const rows = services.filter((one) => matchesService(one, filters)).map(serviceRow);
+  const rows = services
+    .filter((one) => matchesService(one, filters))
+    .sort((a, b) => compareText(serviceNameOf(a), serviceNameOf(b)))
+    .map(serviceRow);
   context.out.write(listText(options, { columns: serviceColumns, rows }));
 }
