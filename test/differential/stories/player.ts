@@ -88,7 +88,8 @@ export class Player {
     const ended = runProcess(() => child, {
       timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),
     });
-    if (isQuestion(step)) return { ...resultOf(await ended), answer: answerIn((await ended).stdout) };
+    if (isQuestion(step))
+      return { ...resultOf(await ended), answer: answerIn(step, (await ended).stdout) };
     if (!/^interrupt | &$/.test(step)) return resultOf(await ended);
     this.#background = { child, ended };
     for (const stream of [child.stdout, child.stderr])

@@ -18,12 +18,16 @@ export function isQuestion(step: Step): boolean {
   return step.startsWith('ask ');
 }
 
-/** The sorted lines, without the IDs, which differ between the engines. */
-export function answerIn(stdout: string): string {
-  return (stdout.match(/.+/g) ?? [])
-    .map((line) => line.replace(/\b(?:[\da-z]{25,}|(?=[a-z]*\d|[a-z]{12}$)[\da-z]{12})\b/g, 'ID').trim())
-    .sort()
-    .join(' | ');
+/** The lists that Docker sorts by name. In the others, its order depends on times or on chance. */
+const sortedLists = /^ask (?:\w+ ls|stack services|compose ps -a --format) /;
+
+/** The printed lines, without the IDs, which differ between the engines. */
+export function answerIn(question: Step, stdout: string): string {
+  const lines = (stdout.match(/.+/g) ?? []).map((line) =>
+    line.replace(/\b(?:[\da-z]{25,}|(?=[a-z]*\d|[a-z]{12}$)[\da-z]{12})\b/g, 'ID').trim(),
+  );
+  const isSorted = sortedLists.test(question) && !question.includes('dangling');
+  return (isSorted ? lines : lines.sort()).join(' | ');
 }
 
 function composeQuestion(drawing: Drawing): string {
