@@ -16,7 +16,8 @@ export const ofAnswers: readonly Intended[] = [
   },
   {
     quote: '`monitor` is 0 s by default',
-    explains: ({ docker, ours }) => docker === 'updating' && ours === 'completed',
+    explains: ({ docker, ours }) =>
+      ['updating completed', 'rollback_started rollback_completed'].includes(`${docker} ${ours}`),
   },
   {
     quote: '`service ps` numbers the containers of a global service',
