@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ServiceSummary } from '../api/services.ts';
-import { compareText } from '../base/compare-text.ts';
+import { compareNumbered } from '../base/compare-text.ts';
 import { serviceNameOf } from '../model/services/names.ts';
 import { formatFlag } from './compose/options.ts';
 import type { CliContext } from './context.ts';
@@ -26,7 +26,7 @@ export function printServices(
 ): void {
   const rows = services
     .filter((one) => matchesService(one, filters))
-    .sort((a, b) => compareText(serviceNameOf(a), serviceNameOf(b)))
+    .sort((a, b) => compareNumbered(serviceNameOf(a), serviceNameOf(b)))
     .map(serviceRow);
   context.out.write(listText(options, { columns: serviceColumns, rows }));
 }

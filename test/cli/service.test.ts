@@ -32,12 +32,16 @@ test('`service ls` lists services as Docker does', async () => {
   expect(await run('ls')).toBe(
     [
       'ID             NAME         MODE         REPLICAS   IMAGE        PORTS\n',
-      'web012345678   shop_web     replicated   2/3        nginx:1.27   *:80->8080/tcp\n',
       'agent0123456   shop_agent   global       2/0        nginx:1.27   \n',
+      'web012345678   shop_web     replicated   2/3        nginx:1.27   *:80->8080/tcp\n',
     ].join(''),
   );
   expect(await run('ls', '--filter', 'mode=global', '--format', '{{.Name}}')).toBe('shop_agent\n');
   expect(await run('ls', '--filter', 'label=tier=front', '--format', '{{.Name}}')).toBe('shop_web\n');
+  const numbered = [service('web10'), service('web2')];
+  expect(await answered(serviceCommand, numbered, ['ls', '--format', '{{.Name}}'])).toBe(
+    'shop_web2\nshop_web10\n',
+  );
 });
 
 test('a service can be specified by name, ID or ID prefix', async () => {

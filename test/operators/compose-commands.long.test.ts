@@ -88,19 +88,19 @@ test('a service that is scaled to 0 needs no image that it may not pull', async 
   expect(await attempt('compose up -d --scale idle=1')).toMatch(/^failed.*no such image: absent:1/s);
 });
 
-test('an external network named host fails, with a hint that works', async () => {
-  const { run, attempt, write, release } = await scene();
-  release(1);
-  write(
-    { web: { image, networks: ['outer'] } },
-    { networks: { outer: { name: 'host', external: true } } },
-  );
-  expect((await attempt('compose up -d')).match(/hint: .*/g)).toEqual([
-    'hint: choose another name; for a network mode, use `network_mode` of the service',
-  ]);
-  write({ web: { image, network_mode: 'host' } });
-  await run('compose up -d');
-});
+test.for(['host', 'bridge', 'none', 'default'])(
+  'the hint for an external network named %s works',
+  async (name) => {
+    const { run, attempt, write, release } = await scene();
+    release(1);
+    write({ web: { image, networks: ['outer'] } }, { networks: { outer: { name, external: true } } });
+    const said = await attempt('compose up -d');
+    expect(said).toContain(`network_mode: ${name}`);
+    expect(said).not.toContain('network create');
+    write({ web: { image, network_mode: name } });
+    await run('compose up -d');
+  },
+);
 
 test.for([
   ['compose down --rmi all', ['web']],

@@ -49,7 +49,7 @@ test('`config ls` says which version of a config is in use', async () => {
   expect(await run('config ls -q')).not.toContain('versions');
 });
 
-test('`service ls` sorts by name, and counts completed jobs as Swarm does', async () => {
+test('`service ls` counts completed jobs as Swarm does', async () => {
   const { run, write, release, world } = await published();
   release(1, 'once', 'finishes');
   const job = (mode: string) => ({ image: 'once:latest', deploy: { mode } });

@@ -182,4 +182,8 @@ test('a service without a file uses a volume that exists, and only a file is tol
   expect(mounts()).toEqual(['1 n1 data']);
   write({ web: { image, volumes: ['data:/data'] } }, { volumes: { data: { name: 'data' } } });
   expect(await run(deploy)).toContain('volume data exists and belongs to no project');
+  write({ web: { image, volumes: ['own:/data'] } }, { volumes: { own: {} } });
+  await run(deploy);
+  const said = await run(`service create --name two --mount src=app_own,dst=/data ${image}`);
+  expect([said.includes('belongs to app'), said.includes('external')]).toEqual([true, false]);
 });

@@ -191,7 +191,7 @@ function faultIn({ found, reader }: FoundFiles, cwd: string): string {
     : `${relative(cwd, envFile)} has an error`;
 }
 
-/** For commands that change containers: without names, they leave the services of inactive profiles alone. */
+/** The project without the services of inactive profiles, unless the command names services. */
 export async function activeProjectOf(
   context: CliContext,
   flags: ComposeFlags,

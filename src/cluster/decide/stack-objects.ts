@@ -91,9 +91,9 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
             message: isStandalone(project.name)
               ? `network ${name} not found`
               : `network ${name} declared as external, but could not be found`,
-            ...(!reservedNetworkNames.has(name) && {
-              hint: creationHint(project.name, `network create ${name}`),
-            }),
+            hint: reservedNetworkNames.has(name)
+              ? `instead of this network, give the service \`network_mode: ${name}\``
+              : creationHint(project.name, `network create ${name}`),
             path: `networks.${key}`,
           }),
         );
@@ -326,7 +326,8 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
     if (definition.external === true) continue;
     if (existing.projectName !== project.name) {
       // A service by itself has no file that could declare the volume.
-      if (context.deployment.workingDir === '') continue;
+      const hasFile = context.deployment.workingDir !== '';
+      if (!hasFile && existing.projectName === null) continue;
       diagnostics.push(
         problem({
           severity: 'warning',
@@ -334,7 +335,7 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
           message:
             `volume ${name} exists and belongs to ${existing.projectName ?? 'no project'}; it is ` +
             'used unchanged',
-          hint: 'declare it with external: true',
+          ...(hasFile && { hint: 'declare it with external: true' }),
           path: `volumes.${key}`,
         }),
       );

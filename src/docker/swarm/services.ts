@@ -74,7 +74,7 @@ export function desiredTasks({
   completedReplicas = 0,
 }: ServiceSummary): number {
   if (desired !== 'running') return 0;
-  return mode === 'global job' ? replicas - completedReplicas : replicas;
+  return mode === 'global job' ? Math.max(0, replicas - completedReplicas) : replicas;
 }
 
 export function serviceJson(
