@@ -44,7 +44,7 @@ function composeQuestion(drawing: Drawing): string {
     'id=',
     `status=${status}`,
     'exited=0',
-    `health=${pick(random, ['healthy', 'none'])}`,
+    `health=${pick(random, ['healthy', 'unhealthy', 'none'])}`,
     `publish=${pick(random, ports)}`,
     `volume=${pick(random, [`${project}_data`, '/data'])}`,
     `network=${project}_${pick(random, ['default', 'back'])}`,
@@ -98,7 +98,7 @@ function swarmQuestion(drawing: Drawing): string {
     'service ls --format {{.Name}},{{.Replicas}}',
     `service inspect -f {{${field}}} ${service}`,
     `service inspect -f {{${field}}} ${service}`,
-    `${pick(random, ['secret', 'config'])} ls --format {{.Name}}${pick(random, ['', ` -f ${ofStack}`])}`,
+    `${pick(random, ['secret', 'config'])} ls --format {{.Name}}${pick(random, ['', '', '', ` -f ${ofStack}`])}`,
     `${pick(random, ['network', 'volume'])} ls --format {{.Name}} -f ${ofStack}`,
     `ps -q -f ${pick(random, [`name=${service}`, `label=com.docker.swarm.service.name=${service}`, ofStack])}`,
   ]);

@@ -98,8 +98,12 @@ async function isSwarmAtRest({ ok }: DockerClient): Promise<boolean> {
     const isUpdated = (task: any): boolean =>
       isDeepStrictEqual({ ...task.Spec, Runtime: 'container' }, Spec.TaskTemplate) &&
       task.Status.State === 'running';
+    // A task still waits for a port in host mode for a moment after its holder has stopped.
+    const isPortHeld = running.some(({ Ports }) => Ports.some((one) => one.PublicPort !== undefined));
     const hasNoNode = ({ Status }: any): boolean =>
-      Status.State === 'pending' && Status.Err !== undefined;
+      Status.State === 'pending' &&
+      Status.Err !== undefined &&
+      (isPortHeld || !Status.Err.includes('host-mode port'));
     const hasRun = ({ JobIteration, Status }: any): boolean =>
       JobIteration?.Index === JobStatus.JobIteration?.Index &&
       /complete|failed|rejected/.test(Status.State);

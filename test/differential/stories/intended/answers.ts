@@ -1,3 +1,5 @@
+import type { Outcome } from '../reference.ts';
+import { definitionOf } from '../turn.ts';
 import { checkoutOf } from '../workspace.ts';
 import type { Intended } from './rule.ts';
 
@@ -11,13 +13,24 @@ export const ofAnswers: readonly Intended[] = [
     quote: 'Some harmless calls that Docker refuses succeed',
     explains: ({ ours }, { docker }) =>
       (ours === '' && docker.stderr.includes('nothing found in stack')) ||
-      (/^(?:<no value>|completed)$/.test(ours) &&
-        /nil pointer evaluating|map has no entry/.test(docker.stderr)),
+      (ours === '<no value>' && lacksField(docker)),
+  },
+  {
+    quote: '`service inspect` shows a completed update until the next one.',
+    explains: ({ ours }, { docker, earlier }) =>
+      ours === 'completed' &&
+      lacksField(docker) &&
+      earlier.filter((one) => /^(?:stack deploy|service (?:update|scale|rollback)) /.test(one)).length >
+        2,
   },
   {
     quote: '`monitor` is 0 s by default',
-    explains: ({ docker, ours }) =>
-      ['updating completed', 'rollback_started rollback_completed'].includes(`${docker} ${ours}`),
+    // A rollback has a `monitor` of its own, which no story sets.
+    explains: ({ docker, ours }, turn) =>
+      (docker === 'rollback_started' && ours === 'rollback_completed') ||
+      (docker === 'updating' &&
+        ours === 'completed' &&
+        definitionOf(turn, turn.step.replace(/.* /, '')).deploy?.update_config?.monitor === undefined),
   },
   {
     quote: '`service ps` numbers the containers of a global service',
@@ -43,3 +56,7 @@ export const ofAnswers: readonly Intended[] = [
     explains: ({ ours }, { step }) => ours === '' && /^ask (?:secret|config) ls .* -f label=/.test(step),
   },
 ];
+
+function lacksField({ stderr }: Outcome): boolean {
+  return /nil pointer evaluating|map has no entry/.test(stderr);
+}

@@ -187,9 +187,12 @@ export const ofDeployments: readonly Intended[] = [
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
       // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
-      // It also gets the changes that a failed `up` has left waiting for the owner.
+      // It also gets the changes of an `up` that has failed because it scaled the owner to 0.
+      const wasScaledAway = (owner: string): boolean =>
+        turn.earlier.at(-1)?.includes(`--scale ${owner}=0`) === true;
       const isChanged =
-        /^(?:variables|data)$/.test(aspect) && /--scale \w+=0/.test(turn.earlier.at(-1) ?? '');
+        /^(?:variables|data)$/.test(aspect) &&
+        needsOf({ network_mode, volumes_from }).some(wasScaledAway);
       const isOfReplacement =
         aspect === 'identity' ||
         ((aspect === 'files' || isChanged || followsHostName(one, turn)) &&

@@ -1,5 +1,13 @@
 import type { Container, Scene } from '../scene.ts';
-import { containersOf, definitionOf, isDeployment, serves, type Turn, wasScaled } from '../turn.ts';
+import {
+  containersOf,
+  definitionOf,
+  isDeployment,
+  serves,
+  type Turn,
+  verbOf,
+  wasScaled,
+} from '../turn.ts';
 import { notedImage, projectOf } from '../workspace.ts';
 import { hasEdited, type Intended, isUntouched } from './rule.ts';
 
@@ -62,6 +70,15 @@ export const ofStacks: readonly Intended[] = [
       /^(?:stack deploy|service update)/.test(step) &&
       (earlier.includes(`stop @${service}`) ||
         (earlier.includes(`kill @${service}`) && earlier.join().includes('condition: none'))),
+  },
+  {
+    quote: '`stack deploy` starts a container again that has failed for good',
+    explains: ({ aspect, service, docker }, turn) =>
+      aspect === 'state' &&
+      docker === '' &&
+      verbOf(turn.step) === 'stack deploy' &&
+      turn.earlier.includes(`end-process @${service}`) &&
+      definitionOf(turn, service).deploy?.restart_policy?.condition === 'none',
   },
   {
     quote: 'Scaling down keeps the containers with the lowest numbers.',
