@@ -24,6 +24,15 @@ export const ofAnswers: readonly Intended[] = [
         2,
   },
   {
+    quote: 'A deployment that leaves the service as it is does not count.',
+    explains: ({ docker }, turn) =>
+      turn.step.includes('.PreviousSpec.') &&
+      turn.earlier.filter((one) => one.startsWith('stack deploy')).length > 1 &&
+      docker
+        .replace('@sha256:ID', '')
+        .endsWith(`:${definitionOf(turn, turn.step.replace(/.* /, '')).image}`),
+  },
+  {
     quote: '`monitor` is 0 s by default',
     // A rollback has a `monitor` of its own, which no story sets.
     explains: ({ docker, ours }, turn) =>
