@@ -130,6 +130,14 @@ test('no list calls a stopped container healthy, on any node', async () => {
   expect(await shown()).toEqual(['exited:\nexited:', '']);
 });
 
+test('`ps` sorts by the names of the containers', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ api: { image, container_name: 'one' }, db: { image } });
+  await run('compose up -d');
+  expect(await run('compose ps --format {{.Name}}')).toBe('app-db-1\none');
+});
+
 test('`ps --orphans=false` leaves out a service of an inactive profile, unless it is named', async () => {
   const { run, write, release } = await scene();
   release(1);

@@ -1,4 +1,5 @@
 import { type ContainerSummary, listContainers } from '../../api/containers.ts';
+import { compareText } from '../../base/compare-text.ts';
 import { containerStates } from '../../docker/containers/filters.ts';
 import type { CliContext } from '../context.ts';
 import { readFilters } from '../filters.ts';
@@ -38,7 +39,8 @@ export async function ps(
         options['orphans'] !== false ||
         project.serviceNames === null ||
         project.serviceNames.includes(one.serviceName ?? ''),
-    );
+    )
+    .sort((a, b) => compareText(a.name, b.name));
   if (options['quiet'] === true)
     return context.out.write(containers.map((one) => `${one.id}\n`).join(''));
   if (options['services'] === true)
