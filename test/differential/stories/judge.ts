@@ -143,6 +143,11 @@ function isComposeOnStack({ step, earlier }: Turn): boolean {
 /** Whether both engines have had the same results so far, and nothing changes by itself. */
 function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
   const isRestless = ({ state }: Container): boolean => /^(?:starting|crashing|unhealthy)$/.test(state);
+  const namesIn = ({ after }: Outcome): string =>
+    after.containers
+      .flatMap((one) => (one.isTask || one.service.endsWith('/run') ? [] : one.name))
+      .join();
+  if (namesIn(question.docker) !== namesIn(question.ours)) return false;
   const scenes = [question.docker, question.ours].flatMap(({ before, after }) => [before, after]);
   return (
     [...former, question].every(

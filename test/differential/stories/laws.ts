@@ -52,6 +52,12 @@ function withRelated({ workspace }: Turn, named: readonly string[]): Set<string>
   return related;
 }
 
+/** The service whose network this one shares, or ''. */
+function networkOwnerOf(turn: Turn, service: string): string {
+  const [, name] = /^service:(.*)/.exec(definitionOf(turn, service).network_mode ?? '') ?? [];
+  return name === undefined ? '' : `${projectOf(turn.workspace)}_${name}`;
+}
+
 function mayChange(turn: Turn, service: string): boolean {
   const { step, workspace } = turn;
   const verb = verbOf(step).replace('interrupt ', '');
@@ -61,6 +67,9 @@ function mayChange(turn: Turn, service: string): boolean {
   const named = namedBy(turn);
   const isOfProject = service.startsWith(`${projectOf(workspace)}_`);
   if (verb.startsWith('stack ') || step === '^C' || isEdit(step)) return isOfProject;
+  // A removed replica gets a successor, which those that share its network have to follow.
+  if (verb === 'rm' && named.includes(networkOwnerOf(turn, service)))
+    return serves(turn.ours.after, service);
   if (!verb.startsWith('compose ')) return named.includes(service);
   if (named.length === 0 || step.includes('--remove-orphans')) return isOfProject;
   if (verb === 'compose down' && named.includes(service.replace('/run', ''))) return true;
@@ -272,7 +281,8 @@ function stillServes(turn: Turn): Finding[] {
           /always|unless-stopped/.test(one.policy) &&
           // A container stays on the node that has its data.
           (step === 'reboot' || Object.keys(one.data).length === 0) &&
-          !isOldOnOpenedData(turn, one),
+          !isOldOnOpenedData(turn, one) &&
+          !hasLostItsNetwork(turn, service),
       );
     return (
       hasFailed &&
@@ -291,6 +301,13 @@ function stillServes(turn: Turn): Finding[] {
         text: `it has served, and now is ${states.join(' + ') || 'gone'}`,
       };
     });
+}
+
+/** Whether a command has scaled away the container whose network this service shares. */
+function hasLostItsNetwork(turn: Turn, service: string): boolean {
+  const owner = networkOwnerOf(turn, service);
+  const wasScaledAway = turn.earlier.some((one) => one.includes(`${owner.replace(/.*_/, ' ')}=0`));
+  return owner !== '' && wasScaledAway && containersOf(turn.ours.before, owner).length === 0;
 }
 
 /** An old version doesn't start again on data that a new one has opened (docs/updates.md). */

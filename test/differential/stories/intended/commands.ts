@@ -213,4 +213,17 @@ export const ofCommands: readonly Intended[] = [
         earlier.findLast((one) => !isEdit(one)) === `rm -f @${service}` &&
         !earlier.some((one) => one.startsWith('stack '))),
   },
+  {
+    quote: '`restart SERVICE` also restarts a dependent with `restart: true` whose profile is inactive',
+    explains: ({ aspect, service, ours }, turn) => {
+      const { profiles, depends_on = {} } = definitionOf(turn, service);
+      const [, named = ''] = /^compose restart .*?(\w+)$/.exec(turn.step) ?? [];
+      return (
+        aspect === 'identity' &&
+        ours.includes('started again') &&
+        profiles !== undefined &&
+        depends_on[named]?.restart === true
+      );
+    },
+  },
 ];

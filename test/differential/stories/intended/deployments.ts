@@ -183,7 +183,14 @@ export const ofDeployments: readonly Intended[] = [
     quote: 'it also replaces those that share its network',
     explains: (one, turn) => {
       const { aspect, service } = one;
-      const { network_mode, volumes_from } = definitionOf(turn, service);
+      // An orphan still has the definition that the file now has under another name.
+      const moved = turn.earlier.findLast((step) =>
+        step.startsWith(`move ${service.replace(/.*_/, '')} `),
+      );
+      const { network_mode, volumes_from } = {
+        ...definitionOf(turn, moved?.split(' ')[2] ?? ''),
+        ...definitionOf(turn, service),
+      };
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
       // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
