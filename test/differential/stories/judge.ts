@@ -54,6 +54,7 @@ export async function judge(
   const failures: Failure[] = [];
   const turns: Turn[] = [];
   const questions: Turn[] = [];
+  let comparedAnswers = 0;
   let before = await player.look();
   for (const [index, step] of steps.entries()) {
     const result = await player.play(step);
@@ -74,8 +75,9 @@ export async function judge(
     if (isQuestion(step)) {
       const turn = await look();
       questions.push(turn);
-      if (isAnswerable(turn, turns))
-        failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn })));
+      if (!isAnswerable(turn, turns)) continue;
+      comparedAnswers += 1;
+      failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn })));
       continue;
     }
     const { turn, findings } = await settled(look, async (one) =>
@@ -99,9 +101,7 @@ export async function judge(
   return {
     failures,
     turns: [...questions, ...turns].sort((one, other) => one.earlier.length - other.earlier.length),
-    compared:
-      turns.filter((one) => isComparable(one) && beganAlike(one)).length +
-      questions.filter((one) => isAnswerable(one, turns)).length,
+    compared: turns.filter((one) => isComparable(one) && beganAlike(one)).length + comparedAnswers,
   };
 }
 
