@@ -260,7 +260,7 @@ async function* down(
   );
 }
 
-/** If the files are known, only they say whether a service's profile is active. */
+/** The images that `down --rmi all` removes. If the files are known, only they say which profiles are active. */
 function imagesOf(
   context: ManagerContext,
   projectName: string,

@@ -325,7 +325,7 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
     if (existing.desired === 'removed') changes.push(patch<'volume'>(existing, { desired: 'present' }));
     if (definition.external === true) continue;
     if (existing.projectName !== project.name) {
-      // A service by itself has no file that could declare the volume.
+      // A service of `service create` has no file that could declare the volume.
       const hasFile = context.deployment.workingDir !== '';
       if (!hasFile && existing.projectName === null) continue;
       diagnostics.push(
