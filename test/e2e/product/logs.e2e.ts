@@ -83,7 +83,7 @@ describe('existing output', () => {
   test('invalid numbers and times are rejected', async () => {
     for (const args of [
       ['--tail', 'some'],
-      ['--tail', '-1'],
+      ['--tail', '1.5'],
       ['--since', 'yesterday'],
       ['--until', '1x'],
       ['--index', '0x2', 'one'],
