@@ -40,6 +40,8 @@ const settings = [
   '--cap-add NET_ADMIN --cap-drop chown --read-only --tmpfs /tmp --expose 80',
   '--cpus 0.5 --pids-limit 50 --ulimit nofile=64 --dns 192.0.2.1 --add-host a:192.0.2.2',
   '--mount type=volume,src=shared,dst=/shared,ro',
+  '--mount src=shared,dst=/shared,volume-driver=local,volume-label=stage=test',
+  '--mount src=small,dst=/small,volume-opt=type=tmpfs,volume-opt=device=tmpfs',
   '--health-cmd true --health-interval 1h --health-start-period 1h --health-start-interval 100ms',
 ];
 

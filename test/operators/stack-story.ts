@@ -22,16 +22,16 @@ import { pick } from './world.ts';
 
 type Stage = Awaited<ReturnType<typeof scene>>;
 
-/** The simulation has no builds, no mounted files, no containers of `run`, and no scripts that read names. */
+/** The simulation has no builds, no mounted files, no containers of `run`, and no scripts that read names or hints. */
 const unsimulated =
-  /\.build |secret|config(?!:| \{)|file\.txt|bind|^compose run|prune -|^exec|^note|NOTED/;
+  /\.build |secret|config(?!:| \{)|file\.txt|bind|^compose run|prune -|^exec|^note|NOTED|namespace=|^type-hint/;
 const restMs = 40_000;
 
 /** The steps of a Swarm story. Each deployment is followed by a lost node or a reboot now and then. */
 function stepsOf({ world }: Stage, seed: number): string[] {
   return storyOf('swarm', seed)
     .filter((step) => !unsimulated.test(step) && !isQuestion(step))
-    .map((step) => step.replace(mergedFile, 'compose.yaml'))
+    .map((step) => step.replace(mergedFile, 'compose.yaml').replace('%', ''))
     .flatMap((step) =>
       isEdit(step) ? [step] : [step, ...pick(world.random, [[], [], [], ['lose-node']])],
     );

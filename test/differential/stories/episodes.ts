@@ -2,7 +2,7 @@ import { pick, type Step } from '../steps.ts';
 import { command, deployment, opposites, reaction, themed } from './commands.ts';
 import { breakage, chance, containerOf, type Drawing, edit, repair, someService } from './edits.ts';
 import { repository } from './registry.ts';
-import { cleanUp, scriptedUndo, serviceChange, serviceRollback } from './swarm-commands.ts';
+import { cleanUp, scriptedUndo, serviceChange, serviceRollback, words } from './swarm-commands.ts';
 import type { EpisodeName } from './themes.ts';
 import { checkoutOf, projectOf } from './workspace.ts';
 
@@ -19,6 +19,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   pause,
   turns,
   hostNetwork,
+  adoption,
   move,
   foreground,
   rehearsal,
@@ -134,6 +135,21 @@ function* hostNetwork(now: () => Drawing, version: number): Generator<Step> {
   yield `unset ${name}.${key}`;
   yield chance(random, 70) ? `set ${name}.ports ["8084:8084"]` : published;
   yield deployment(now());
+}
+
+/** A service that was created by hand for a stack is later written into the stack's file. */
+function* adoption(now: () => Drawing, version: number): Generator<Step> {
+  const { kind, workspace, steps } = now();
+  const stack = projectOf(workspace);
+  const name = ['cache', 'api', 'worker'].find((one) => !steps.join().includes(one));
+  if (kind === 'compose' || name === undefined) return yield* release(now, version);
+  yield words(
+    `service create -d --name ${stack}_${name} --label com.docker.stack.namespace=${stack}`,
+    `-e NAME=${name} -e VERSION=1 ${repository}:1`,
+  );
+  yield `set ${name} {image: 1}`;
+  yield deployment(now());
+  yield `type-hint ${stack}_${name}`;
 }
 
 /** Work goes on in a second project, or a second checkout. */

@@ -21,6 +21,7 @@ export function violationsOf(turn: Turn): Finding[] {
   const check = (outcome: Outcome): Finding[] => [
     ...changesOnlyWhatItNames(turn, outcome),
     ...hasHappened(turn, outcome),
+    ...hasWaitedForHealth(turn, outcome),
     ...waitsForDependencies(turn, outcome),
   ];
   // What Docker does too is a rule of the command that these checks don't know. Docker was not asked to wait.
@@ -207,6 +208,17 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
       faults.push(`it has ${own.length} containers`);
     return faults.slice(0, 1).map((text) => ({ aspect: 'law 2', service, text }));
   });
+}
+
+/** Law 2: a command that waits only succeeds once its new containers have passed their health checks. */
+function hasWaitedForHealth({ step }: Turn, { code, before, unchecked = [] }: Outcome): Finding[] {
+  // These return once the containers have started (docs/internals/conformance.md).
+  if (code !== 0 || /^service (?:create|scale)|--replicas /.test(step)) return [];
+  return unchecked
+    .filter(
+      (one) => !isBroken(JSON.stringify(one)) && before.containers.every(({ id }) => id !== one.id),
+    )
+    .map(({ service }) => ({ aspect: 'law 2', service, text: 'it was not healthy yet' }));
 }
 
 function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {

@@ -27,7 +27,12 @@ export type Result = Pick<Ran, 'code' | 'stderr'> & {
   readonly progress?: readonly string[];
   /** What a question has printed. */
   readonly answer?: string;
+  /** Of a command that waits for health: the containers that had not been checked when it returned. */
+  readonly unchecked?: readonly Container[];
 };
+
+/** The commands that Docker only ends once their containers are healthy. */
+const waiting = /--wait|--detach=false|^service (?:create|update|scale|rollback) (?!-d|.* -d )/;
 
 const commandMs = 45_000;
 /** A command in the background has done its work if it prints nothing for this long. */
@@ -42,6 +47,7 @@ export class Player {
   #listener: Server | undefined;
   #lastOutputMs = 0;
   #notedImage = '';
+  #lastStderr = '';
 
   private constructor(stage: Stage) {
     this.#stage = stage;
@@ -62,12 +68,20 @@ export class Player {
 
   /** Returns null for an edit that no command is watching. */
   async play(step: Step): Promise<Result | null> {
+    const result = await this.#play(step);
+    this.#lastStderr = result?.stderr ?? '';
+    if (result === null || !waiting.test(step)) return result;
+    return { ...result, unchecked: (await this.look()).containers.filter((one) => one.isUnchecked) };
+  }
+
+  async #play(step: Step): Promise<Result | null> {
     this.#workspace = edited(this.#workspace, step);
     if (step.startsWith('tag ')) this.#stage.registry.moveTag(this.#workspace.tag);
     if (step.startsWith('listen ')) await this.#listen(Number(step.split(' ')[1]));
     this.#writeFiles(this.#workspace.cwd);
     if (isEdit(step)) return this.#background === undefined ? null : this.#untilSilent();
     if (step === '^C') return this.interrupt();
+    if (step.startsWith('type-hint ')) return this.#typeHint();
     if (step === 'reboot' || step === 'restart-daemon') {
       await this.interrupt();
       await this.#stage.events[step]?.();
@@ -77,7 +91,7 @@ export class Player {
     if (step.startsWith('end-process ')) return this.#endProcess(before, step.replace(/.*@/, ''));
     if (step.startsWith('note-image ')) return this.#noteImage(step.split(' ')[1]);
     if (step.includes(mergedFile)) await this.#merge();
-    const args = step
+    const args = (await this.#withNetworkId(step))
       .replace(/^interrupt |^ask | &$/, '')
       .replace(/@(\w+)\.task/, (_, service) => firstOf(before, service)?.taskName ?? 'absent')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service)?.id ?? 'absent')
@@ -152,6 +166,21 @@ export class Player {
     this.#listener?.close();
     this.#listener = port === 0 ? undefined : await listenIn(this.#stage.network, port);
     this.#listener?.on('connection', (client) => client.destroy());
+  }
+
+  /** Replaces `%app_back` with the ID of that network, or with its name if there is none. */
+  async #withNetworkId(step: Step): Promise<string> {
+    const [word, name] = /%(\w+)/.exec(step) ?? [];
+    if (word === undefined) return step;
+    const networks = await this.#stage.api.ok('GET', '/networks');
+    return step.replace(word, networks.find((one) => one.Name === name)?.Id ?? name);
+  }
+
+  /** Runs the command that Flotilla's last warning has advised for a service. Docker gives no such hint. */
+  async #typeHint(): Promise<Result> {
+    const [, command] = /flotilla (service rm \w+)/.exec(this.#lastStderr) ?? [];
+    if (command === undefined) return nothing;
+    return resultOf(await this.#run(this.#workspace.cwd, command.split(' ')));
   }
 
   async #merge(): Promise<void> {

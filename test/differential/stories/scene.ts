@@ -22,6 +22,8 @@ export type Container = {
     | 'paused'
     | 'completed'
     | 'stopped';
+  /** It runs, and its health check has no result yet. */
+  readonly isUnchecked?: boolean;
   readonly pid: number;
   readonly startedAt: string;
   readonly policy: string;
@@ -92,6 +94,7 @@ function containerOf(inspected: any, services: any[]): Container {
     isTask: !isOneOff && label('swarm.service.name') !== undefined,
     taskName: label('swarm.task.name'),
     state: stateOf(inspected),
+    isUnchecked: State.Status === 'running' && State.Health?.Status === 'starting',
     pid,
     startedAt: State.StartedAt,
     policy: HostConfig.RestartPolicy?.Name ?? '',

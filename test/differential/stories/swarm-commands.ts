@@ -107,8 +107,8 @@ export function serviceChange(drawing: Drawing, version: number): Step {
     pick(random, [`${list}-add ${added}`, `${list}-rm ${removed}`, '--env-rm VERSION']),
     pick(random, [`--publish-add ${pick(random, ports)}:${target}`, `--publish-rm ${target}`]),
     pick(random, [
-      `--network-add ${stack}_back`,
-      `--network-rm ${stack}_${pick(random, ['back', 'default'])}`,
+      `--network-add ${networkOf(drawing, 'back')}`,
+      `--network-rm ${networkOf(drawing, pick(random, ['back', 'default']))}`,
       `--secret-rm ${stack}_token`,
       `--config-rm ${stack}_settings`,
       `--secret-add source=${stack}_token,target=${pick(random, ['token', 'copy'])}`,
@@ -148,18 +148,20 @@ export function cleanUp({ random, workspace, steps }: Drawing): Step {
   return `${kindOf(name)} rm ${name}`;
 }
 
-function serviceCreate({ random, workspace }: Drawing): Step {
+function serviceCreate(drawing: Drawing): Step {
+  const { random, workspace } = drawing;
   const stack = projectOf(workspace);
   const job = '-e JOB=1 --restart-condition on-failure --mode';
   return words(
-    'service create -d --name solo -e NAME=solo',
+    'service create --name solo -e NAME=solo',
     pick(random, [
-      '',
-      '',
-      '--replicas 2',
-      '--mode global',
-      `${job} replicated-job`,
-      `${job} global-job`,
+      '-d',
+      '-d',
+      '-d --replicas 2',
+      '-d --mode global',
+      `-d ${job} replicated-job`,
+      `-d ${job} global-job`,
+      '--health-cmd true --health-interval 2s',
     ]),
     pick(random, [
       '',
@@ -172,12 +174,18 @@ function serviceCreate({ random, workspace }: Drawing): Step {
       pick(random, lists).slice(0, 2).join(' '),
       '--env-file vars.env',
       `-p ${pick(random, ports)}:80`,
-      `--network ${stack}_default`,
+      `--network ${networkOf(drawing, 'default')}`,
       `--mount src=${stack}_data,dst=/data`,
+      '--mount src=small,dst=/scratch,volume-opt=type=tmpfs,volume-opt=device=tmpfs',
       `--secret source=${stack}_token,target=token`,
     ]),
     `${repository}:latest`,
   );
+}
+
+/** A network of the stack, by its name or by its ID. */
+function networkOf({ random, workspace }: Drawing, key: string): string {
+  return `${chance(random, 30) ? '%' : ''}${projectOf(workspace)}_${key}`;
 }
 
 function serviceOf(drawing: Drawing): string {

@@ -16,6 +16,7 @@ export type EpisodeName =
   | 'pause'
   | 'turns'
   | 'hostNetwork'
+  | 'adoption'
   | 'move'
   | 'foreground'
   | 'rehearsal'

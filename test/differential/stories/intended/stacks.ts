@@ -58,6 +58,16 @@ export const ofStacks: readonly Intended[] = [
       docker.code === 0 && ours.stderr.includes('update that service first'),
   },
   {
+    quote: 'both run, and `stack deploy` warns',
+    explains: ({ aspect, service }, { ours }) =>
+      aspect === 'state' && ours.stderr.includes(`is also called ${service},`),
+  },
+  {
+    quote: 'The `--mount` of a service refuses `volume-opt` and `volume-label`.',
+    explains: ({ service }, { ours }) =>
+      /^(?:solo)?$/.test(service) && ours.stderr.includes("a service can't set the driver, options"),
+  },
+  {
     quote: 'A container that you `stop` stays stopped.',
     explains: ({ service }, { step, ours }) =>
       step === `stop @${service}` && containersOf(ours.before, service).some((one) => one.isTask),
