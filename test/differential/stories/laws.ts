@@ -21,7 +21,6 @@ export function violationsOf(turn: Turn): Finding[] {
   const check = (outcome: Outcome): Finding[] => [
     ...changesOnlyWhatItNames(turn, outcome),
     ...hasHappened(turn, outcome),
-    ...hasWaitedForHealth(turn, outcome),
     ...waitsForDependencies(turn, outcome),
   ];
   // What Docker does too is a rule of the command that these checks don't know. Docker was not asked to wait.
@@ -29,7 +28,12 @@ export function violationsOf(turn: Turn): Finding[] {
   const ofDocker = turn.step.includes('--detach=false') ? [] : check(docker);
   const isOwn = ({ aspect, service }: Finding): boolean =>
     !ofDocker.some((one) => one.aspect === aspect && one.service === service);
-  return [...check(turn.ours).filter(isOwn), ...wasForetold(turn), ...stillServes(turn)];
+  return [
+    ...check(turn.ours).filter(isOwn),
+    ...hasWaitedForHealth(turn),
+    ...wasForetold(turn),
+    ...stillServes(turn),
+  ];
 }
 
 /** The services that stand in the step's arguments, as `app_web`. */
@@ -211,7 +215,8 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
 }
 
 /** Law 2: a command that waits only succeeds once its new containers have passed their health checks. */
-function hasWaitedForHealth({ step }: Turn, { code, before, unchecked = [] }: Outcome): Finding[] {
+function hasWaitedForHealth({ step, ours }: Turn): Finding[] {
+  const { code, before, unchecked = [] } = ours;
   // These return once the containers have started (docs/internals/conformance.md).
   if (code !== 0 || /^service (?:create|scale)|--replicas /.test(step)) return [];
   return unchecked

@@ -74,7 +74,7 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
 
 /** Docker's client waits five seconds for each service, and for ever for one that fails. The record waits instead. */
 function detached(args: readonly string[]): string[] {
-  const canWait = args[0] === 'service' && /^(?:update|scale|rollback)$/.test(args[1]);
+  const canWait = args[0] === 'service' && /^(?:create|update|scale|rollback)$/.test(args[1]);
   return canWait ? args.toSpliced(2, 0, '-d') : args.filter((one) => one !== '--detach=false');
 }
 

@@ -84,3 +84,20 @@ test.for([
   };
   expect(violationsOf(turn).map((one) => one.aspect)).toEqual(laws);
 });
+
+test.for([
+  ['compose up -d --wait', ['it was not healthy yet']],
+  ['service update --force app_web', ['it was not healthy yet']],
+  ['service scale app_web=1', []],
+] as const)('`%s` is judged by the health of its new container when it returns', ([step, texts]) => {
+  const earlier = ['set web {image: 1, environment: {VERSION: 2}}'];
+  const [before, after] = [{ containers: [web] }, { containers: [updated] }];
+  const turn: any = {
+    step,
+    earlier,
+    workspace: earlier.reduce(edited, emptyWorkspace),
+    docker: { code: 0, stderr: '', before, after },
+    ours: { code: 0, before, after, unchecked: [updated] },
+  };
+  expect(violationsOf(turn).map((one) => one.text)).toEqual(texts);
+});
