@@ -1,8 +1,10 @@
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { constants } from 'node:os';
+import { Readable } from 'node:stream';
 import { pipeChunks, type Backpressure } from './backpressure.ts';
 import { closeFd, openAt, openFlags } from './fd-ops.ts';
-import { checked, libcFunction } from './libc.ts';
+import { checked, errnoOf, libcFunction } from './libc.ts';
 
 /** A connection that preserves packet boundaries (SOCK_SEQPACKET). */
 export type PacketSocket = {
@@ -27,16 +29,21 @@ const currentDir = -100;
 const addressBytes = 110;
 /** Receivers have buffers of this size; the rest of a larger packet would be lost. */
 const packetBytesMax = 8192;
+/** The rest of a larger packet from the peer would be lost. */
+const readBytesMax = 65_536;
 const shutWrite = 1;
 
-let bound: ReturnType<typeof bind> | undefined;
+type Calls = Readonly<
+  Record<'socket' | 'connect' | 'recv' | 'shutdown' | 'dup3', ReturnType<typeof libcFunction>>
+>;
 
-function bind(): Readonly<
-  Record<'socket' | 'connect' | 'shutdown' | 'dup3', ReturnType<typeof libcFunction>>
-> {
+let bound: Calls | undefined;
+
+function bind(): Calls {
   return {
     socket: libcFunction('int socket(int domain, int type, int protocol)'),
     connect: libcFunction('int connect(int fd, const uint8_t *address, uint32_t size)'),
+    recv: libcFunction('long recv(int fd, _Out_ uint8_t *bytes, size_t size, int flags)'),
     shutdown: libcFunction('int shutdown(int fd, int how)'),
     dup3: libcFunction('int dup3(int from, int to, int flags)'),
   };
@@ -60,36 +67,54 @@ export function connectPacketSocket(dir: string, name: string): PacketSocket {
     address.writeUInt16LE(afUnix, 0);
     address.write(`/proc/self/fd/${folder}/${name}`, 2);
     checked('connect', calls.connect(connection, address, addressBytes), `${dir}/${name}`);
-    const socket = new Socket({ fd, readable: true, writable: true, allowHalfOpen: true });
-    socket.pause();
+    const packets = packetsOf(calls, { fd, connection });
     checked('dup3', calls.dup3(connection, fd, 0o2000000));
-    return packetsOf(socket, () => void calls.shutdown(fd, shutWrite));
+    return packets;
   } catch (error) {
     closeSync(fd);
+    closeFd(connection);
     throw error;
   } finally {
-    closeFd(connection);
     closeFd(folder);
   }
 }
 
-function packetsOf(socket: Socket, shutWrites: () => void): PacketSocket {
-  const ended = new Promise<void>((resolve) => {
-    socket.once('close', () => resolve());
-    // If the peer was killed, the connection has ended.
-    socket.on('error', () => socket.destroy());
-    socket.once('end', () => socket.destroy());
+/** `fd` belongs to the stream of Node.js. `connection` stays open until that stream has closed. */
+function packetsOf(
+  calls: Calls,
+  { fd, connection }: { readonly fd: number; readonly connection: number },
+): PacketSocket {
+  const packets = new Readable({ objectMode: true, read: () => void socket.resume() });
+  const buffer = Buffer.allocUnsafe(readBytesMax);
+  const take = (size: number): boolean => packets.push(Buffer.copyBytesFrom(buffer, 0, size));
+  const socket = new Socket({
+    fd,
+    readable: true,
+    writable: true,
+    allowHalfOpen: true,
+    onread: { buffer, callback: take },
   });
-  const writer = packetWriter(socket, shutWrites);
+  // If the peer exits with unread input, the stream fails, although the kernel still has the peer's last packets.
+  socket.on('error', () => {
+    for (;;) {
+      const size = calls.recv(connection, buffer, buffer.length, 0);
+      if (size > 0) take(size);
+      else if (errnoOf(size) !== constants.errno.ECONNRESET) return;
+    }
+  });
+  socket.once('end', () => socket.destroy());
+  socket.once('close', () => {
+    closeFd(connection);
+    packets.push(null);
+  });
   return {
-    // NOTE: a flowing stream emits its buffered chunks individually, as they were read.
-    onPacket: (listener) => {
-      pipeChunks(socket, listener);
-      socket.resume();
+    onPacket: (listener) => pipeChunks(packets, listener),
+    ...packetWriter(socket, () => void calls.shutdown(fd, shutWrite)),
+    ended: new Promise((resolve) => packets.once('close', resolve)),
+    close: () => {
+      socket.destroy();
+      packets.destroy();
     },
-    ...writer,
-    ended,
-    close: () => socket.destroy(),
   };
 }
 

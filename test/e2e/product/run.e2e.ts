@@ -32,6 +32,15 @@ describe('flotilla run', { timeout: 120_000 }, () => {
     expect(ran.stdout).toBe(bytes);
   });
 
+  test('prints all output of a program that leaves its input unread', async () => {
+    const input = 'unread\n'.repeat(1_000_000);
+    const script = 'read first; seq 100000; echo last >&2; exit 3';
+    for (let round = 0; round < 5; round += 1) {
+      const ran = await world.run(['run', '-i', '--rm', 'busybox', 'sh', '-c', script], { input });
+      expect([ran.code, ran.stdout.split('\n').length, ran.stderr]).toEqual([3, 100_001, 'last\n']);
+    }
+  });
+
   test("has Docker's exit codes if nothing could run, and leaves nothing behind", async () => {
     const missing = await world.run(['run', 'busybox', 'no-such-program']);
     expect([missing.code, missing.stderr]).toEqual([127, expect.stringContaining('no-such-program')]);
