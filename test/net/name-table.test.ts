@@ -5,8 +5,8 @@ import { createNameTables, lookUpName } from '../../src/net/dns/name-table.ts';
 
 type Db = readonly [projectName: string, state: 'running' | 'stopped' | 'replaced'];
 
-/** What `db` resolves to for a container of `shop`, whose networks each have one service of that name. */
-function addressesOf(services: readonly Db[]): string[] {
+/** What `db` resolves to for a container of `shop`, if each service of that name is on one of its networks. */
+function addressesOf(services: readonly Db[], networkOf = (index: number) => index): string[] {
   const networks = services.map((_, index) => ({
     id: `n${index}`,
     name: `n${index}`,
@@ -33,13 +33,13 @@ function addressesOf(services: readonly Db[]): string[] {
     endpoints: [{ id: 'web', projectName: 'shop', dnsServers: [], attachments }],
     services: services.map(([projectName, state], index) => ({
       projectName,
-      networkId: `n${index}`,
-      ip: `10.1.${index}.200`,
+      networkId: `n${networkOf(index)}`,
+      ip: `10.1.${networkOf(index)}.${200 + index}`,
       ip6: null,
       names: ['db'],
       tasksName: 'tasks.db',
-      reverseName: `db.n${index}`,
-      members: state === 'running' ? [{ ip: `10.1.${index}.3`, ip6: null }] : [],
+      reverseName: `db.n${networkOf(index)}`,
+      members: state === 'running' ? [{ ip: `10.1.${networkOf(index)}.${3 + index}`, ip6: null }] : [],
       whenEmpty: state === 'replaced' ? 'hold' : 'refuse',
     })),
     publishedPorts: [],
@@ -56,5 +56,21 @@ test.for<[string, Db, Db, number]>([
   ["the client's own stopped service keeps its name", ['shop', 'stopped'], ['blog', 'running'], 0],
   ['if all are stopped, the name still resolves', ['blog', 'stopped'], ['wiki', 'stopped'], 0],
 ])('%s', ([, first, second, index]) => {
-  expect(addressesOf([first, second])).toEqual([`10.1.${index}.200`]);
+  expect(addressesOf([first, second])).toEqual([`10.1.${index}.${200 + index}`]);
+});
+
+test.for<[Db[1], Db[1], number[]]>([
+  ['running', 'running', [200, 201]],
+  ['stopped', 'running', [201]],
+  ['running', 'replaced', [200]],
+  ['stopped', 'stopped', [200, 201]],
+])('on a shared network, a %s and a %s service of the same name give %j', ([first, second, hosts]) => {
+  const found = addressesOf(
+    [
+      ['blog', first],
+      ['wiki', second],
+    ],
+    () => 0,
+  );
+  expect(found).toEqual(hosts.map((host) => `10.1.0.${host}`));
 });

@@ -141,8 +141,8 @@ function changeNames(
   isThere: boolean,
 ): void {
   if (index === undefined) return;
-  const containerName = ownName(one.reverseName, index.network.name);
   const isService = 'tasksName' in one;
+  const containerName = isService ? null : ownName(one.reverseName, index.network.name);
   const holder: Holder = {
     of,
     ip: one.ip,
