@@ -99,6 +99,20 @@ export function firstFreeSubnet(pool: Cidr, prefix: number, taken: readonly Cidr
   return at <= cidrLast(pool).value && cidrContains(pool, found) ? found : null;
 }
 
+/** Like `firstFreeSubnet`, but from the end of the pool. */
+export function lastFreeSubnet(pool: Cidr, prefix: number, taken: readonly Cidr[]): Cidr | null {
+  const mirrored = (one: Cidr): Cidr => ({
+    ...one,
+    value: pool.value + cidrLast(pool).value - cidrLast(one).value,
+  });
+  const found = firstFreeSubnet(
+    pool,
+    prefix,
+    taken.filter((one) => cidrOverlaps(pool, one)).map(mirrored),
+  );
+  return found === null ? null : mirrored(found);
+}
+
 /** Network byte order, 4 or 16 bytes. */
 export function ipToBytes(ip: Ip): Uint8Array {
   const bytes = new Uint8Array(ip.family === 4 ? 4 : 16);

@@ -1,4 +1,4 @@
-import { cidrHosts, firstFreeSubnet, formatCidr, formatIp, parseCidr } from '../base/cidr.ts';
+import { cidrHosts, formatCidr, formatIp, lastFreeSubnet, parseCidr } from '../base/cidr.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Endpoint, NodeNetwork, NodeNetworkState } from '../model/node-network.ts';
 import type { Net } from './net.ts';
@@ -31,7 +31,8 @@ const empty: NodeNetworkState = { networks: [], endpoints: [], services: [], pub
 /**
  * Divides the network of a node: `net` is for the agent, which always sets the complete state, and `isolated`
  * adds its own networks to it. While they exist, their subnets are reported as the host's, so that no
- * application's network gets them. In: pools for their subnets; the last one is used first.
+ * application's network gets them. In: pools for their subnets. These are used from the end, because the other networks
+ * fill them from the beginning, and a node only knows the networks of its own containers.
  */
 export function withIsolatedNetworks(
   net: Net,
@@ -62,7 +63,7 @@ export function withIsolatedNetworks(
     ].flatMap((text) => parseCidr(text) ?? []);
     for (const pool of pools.toReversed()) {
       const cidr = parseCidr(pool);
-      const found = cidr === null ? null : firstFreeSubnet(cidr, prefix, taken);
+      const found = cidr === null ? null : lastFreeSubnet(cidr, prefix, taken);
       if (found === null) continue;
       subnets.set(containerId, formatCidr(found));
       return found;

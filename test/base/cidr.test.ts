@@ -8,6 +8,7 @@ import {
   cidrOf,
   cidrOverlaps,
   firstFreeSubnet,
+  lastFreeSubnet,
   formatCidr,
   formatIp,
   ipFromBytes,
@@ -185,23 +186,23 @@ describe('free subnets', () => {
     expect(found === null ? null : formatCidr(found)).toBe(free);
   });
 
-  test('the result is the lowest free subnet in the pool', async () => {
+  test('the result is the lowest free subnet in the pool, and that of `lastFreeSubnet` the highest', async () => {
     const small = fc
-      .tuple(fc.nat(255), fc.integer({ min: 25, max: 32 }))
+      .tuple(fc.nat(767), fc.integer({ min: 22, max: 32 }))
       .map(([last, prefix]) => cidrOf({ family: 4, value: BigInt(last) }, prefix));
     await fc.assert(
       fc.property(
         fc.array(small, { maxLength: 12 }),
         fc.integer({ min: 25, max: 32 }),
         (taken, prefix) => {
-          const pool = cidr('0.0.0.0/24');
-          const found = firstFreeSubnet(pool, prefix, taken);
-          let lowest: Cidr | null = null;
-          for (let at = 0n; lowest === null && at < 256n; at += 1n << BigInt(32 - prefix)) {
+          const pool = cidr('0.0.1.0/24');
+          const free: Cidr[] = [];
+          for (let at = 256n; at < 512n; at += 1n << BigInt(32 - prefix)) {
             const one = cidrOf({ family: 4, value: at }, prefix);
-            if (!taken.some((other) => cidrOverlaps(one, other))) lowest = one;
+            if (!taken.some((other) => cidrOverlaps(one, other))) free.push(one);
           }
-          expect(found).toEqual(lowest);
+          expect(firstFreeSubnet(pool, prefix, taken)).toEqual(free.at(0) ?? null);
+          expect(lastFreeSubnet(pool, prefix, taken)).toEqual(free.at(-1) ?? null);
         },
       ),
     );
