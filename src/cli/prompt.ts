@@ -26,7 +26,6 @@ export async function prompt(
       stdin.setRawMode(false);
       context.err.write('\n');
     }
-    stdin.pause();
   }
 }
 
@@ -38,12 +37,26 @@ export async function confirm(context: CliContext, question: string): Promise<bo
       message: 'there is no terminal to confirm the removal',
       hint: 'add --force',
     });
-  return /^y(?:es)?$/i.test((await prompt(context, question, { isHidden: false })).trim());
+  return isYes(await prompt(context, question, { isHidden: false }));
+}
+
+/** Like `confirm`, for Docker's commands. Scripts answer those through a pipe: `yes | docker compose rm`. */
+export async function confirmAsDocker(context: CliContext, question: string): Promise<boolean> {
+  if (context.stdin.isTTY) return await confirm(context, question);
+  await context.err.write(`${question}\n`);
+  return isYes(await readLine(context.stdin, false)) || (await confirm(context, question));
 }
 
 /** The question of the `prune` commands, after a sentence or list of what they remove. Errors: CLI_USAGE. */
 export async function confirmPrune(context: CliContext, warning: string): Promise<boolean> {
-  return await confirm(context, `WARNING! ${warning}\nAre you sure you want to continue? [y/N] `);
+  return await confirmAsDocker(
+    context,
+    `WARNING! ${warning}\nAre you sure you want to continue? [y/N] `,
+  );
+}
+
+function isYes(answer: string): boolean {
+  return /^y(?:es)?$/i.test(answer.trim());
 }
 
 /** In raw mode, this function has to handle backspace and Ctrl-C. */
@@ -53,6 +66,7 @@ function readLine(stdin: NodeJS.ReadStream, isRaw: boolean): Promise<string> {
     const finish = (settle: () => void): void => {
       stdin.off('data', take);
       stdin.off('end', end);
+      stdin.pause();
       settle();
     };
     const end = (): void => finish(() => resolve(line));

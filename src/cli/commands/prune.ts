@@ -13,7 +13,7 @@ import { text, usage } from '../compose/options.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { collectText, readFilters, untilFilter } from '../filters.ts';
-import { confirm, confirmPrune } from '../prompt.ts';
+import { confirmAsDocker, confirmPrune } from '../prompt.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { withTimeout } from './builders.ts';
 
@@ -121,7 +121,7 @@ async function runBuilderPrune({ options }: Parsed, context: CliContext): Promis
   const areAll = options['all'] === true;
   const what = areAll ? 'all build cache' : 'all dangling build cache';
   const question = `WARNING! This will remove ${what}. Are you sure you want to continue? [y/N] `;
-  if (options['force'] !== true && !(await confirm(context, question))) return;
+  if (options['force'] !== true && !(await confirmAsDocker(context, question))) return;
   const keep = text(options['keepStorage'] ?? options['maxUsedSpace'] ?? options['reservedSpace']);
   const keepBytes = keep === null ? null : bytesOf('--keep-storage', keep);
   await runSteps(context, [(client) => buildCache(client, { areAll, untilMs, keepBytes })]);

@@ -4,7 +4,7 @@ import { removeServices } from '../../api/projects.ts';
 import { type ChangeEvent, isInPhase } from '../../model/progress.ts';
 import { projectLabel } from '../../model/services/compose-labels.ts';
 import type { CliContext } from '../context.ts';
-import { confirm } from '../prompt.ts';
+import { confirmAsDocker } from '../prompt.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
 import { containersOf, isOneOff } from './containers.ts';
@@ -32,7 +32,7 @@ export async function rm(
   if (names.length === 0) return context.err.write('No stopped containers\n');
   const notice = `Going to remove ${names.join(', ')}\n`;
   if (options['force'] === true) await context.out.write(notice);
-  else if (!(await confirm(context, `${notice}Are you sure? [y/N] `))) return;
+  else if (!(await confirmAsDocker(context, `${notice}Are you sure? [y/N] `))) return;
   async function* removals(signal: AbortSignal): AsyncIterable<ChangeEvent> {
     for (const { name } of replicas) {
       yield { kind: 'progress', id: `Container ${name}`, status: 'working', text: 'Removing' };

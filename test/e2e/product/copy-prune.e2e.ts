@@ -91,7 +91,9 @@ test(
     await world.ok(['compose', 'stop', '-t', '0', 'web'], { cwd });
     await world.ok(['run', '--name', 'over', 'busybox', 'true']);
     await world.ok(['network', 'create', 'idle']);
-    const { stdout } = await world.ok(['system', 'prune', '-f']);
+    for (const input of ['', 'n\n', 'echo yes\n'])
+      expect((await world.run(['system', 'prune'], { input })).stderr).toContain('add --force');
+    const { stdout } = await world.ok(['system', 'prune'], { input: 'y\n'.repeat(100_000) });
     expect(stdout).toMatch(/^Deleted Containers:\n[0-9a-f]{64}\n\nDeleted Networks:\n/);
     expect(stdout).toMatch(/\nidle\n[^]*Total reclaimed space: /);
     expect((await world.ok(['network', 'ls', '--format', '{{.Name}}'])).stdout).toMatch(/^bridge$/m);
@@ -100,6 +102,8 @@ test(
       'app-job-1',
       'app-web-1',
     ]);
+    await world.ok(['compose', 'rm', 'job'], { cwd, input: 'y' });
+    expect((await world.ok(['ps', '-a', '--format', '{{.Names}}'])).stdout).toBe('app-web-1\n');
     await world.ok(['compose', 'down', '-t', '0'], { cwd });
   },
 );
