@@ -20,11 +20,35 @@ export const execAction: Action = action(
     const { detach, user, workingDir, ...rest } = body;
     const request = { ...rest, user: user ?? undefined, workingDir: workingDir ?? undefined };
     const { id } = findContainer(context.engine, name);
-    const session = await execNow(context, id, detach === true ? request : { ...request, signal });
-    return (socket: Duplex, head: Uint8Array) =>
-      detach === true ? disconnect(session, socket) : serveSession(session, socket, head);
+    // A command on a terminal ends with its connection, as with ssh.
+    const hasTerminal = request.tty === true && detach !== true;
+    const session = await execNow(context, id, hasTerminal ? { ...request, signal } : request);
+    return (socket: Duplex, head: Uint8Array) => {
+      if (detach === true) return disconnect(session, socket);
+      if (hasTerminal) return serveSession(session, socket, head, () => undefined);
+      return serveOnPipes(session, socket, head);
+    };
   },
 );
+
+/** If the client goes away, the command goes on. But one that has got only a part of its input must not commit that. */
+function serveOnPipes(session: ExecSession, socket: Duplex, head: Uint8Array): Promise<void> {
+  let isInputUnfinished = false;
+  const watched: ExecSession = {
+    ...session,
+    write: (chunk) => {
+      isInputUnfinished = true;
+      return session.write(chunk);
+    },
+    endInput: () => {
+      isInputUnfinished = false;
+      session.endInput();
+    },
+  };
+  return serveSession(watched, socket, head, () =>
+    isInputUnfinished ? session.kill('SIGKILL') : session.endInput(),
+  );
+}
 
 /**
  * A command that could not be started has ended by now, and the error has been sent; a running one continues.

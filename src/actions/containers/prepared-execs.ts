@@ -131,8 +131,8 @@ function serving(context: Context, exec: Exec): Serve {
         else late.fail(failure);
       })
       .catch(late.fail);
-    if (exec.request.tty !== true) socket.once('close', late.session.endInput);
-    return serveSession(late.session, socket, head);
+    const onClientGone = exec.request.tty === true ? () => undefined : late.session.endInput;
+    return serveSession(late.session, socket, head, onClientGone);
   };
 }
 
