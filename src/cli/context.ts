@@ -23,6 +23,11 @@ export type CliContext = {
    * end the process with 130.
    */
   readonly onInterrupt: (listener: () => void) => () => void;
+  /**
+   * Lets the command finish even if the reader of its output exits (`| head`), so that its exit code is true. Without
+   * this call, the command then ends with 0, as `logs -f` has to. `onLost` is called for output that is lost.
+   */
+  readonly outlastReader?: (onLost?: () => void) => void;
   readonly stdin: NodeJS.ReadStream;
   /** Whether a script has started the command. If this is absent, the command counts as typed. */
   readonly isStartedByScript?: () => boolean;

@@ -13,6 +13,7 @@ export async function eachName(
   action: (name: string) => Promise<void>,
   harmless?: ErrorCode,
 ): Promise<void> {
+  context.outlastReader?.();
   let isFailed = false;
   for (const name of names) {
     try {

@@ -9,6 +9,8 @@ import { program } from './program.ts';
 import { isNewWarning } from './warn-once.ts';
 import { isInGroupOfParent } from './is-typed.ts';
 
+let onReaderGone = (): void => process.exit(0);
+
 /**
  * Runs a command line. Returns the exit code: 0 success, 1 failure, 3 usage error, 4 daemon not reachable,
  * 130 interrupted, or that of the command.
@@ -40,6 +42,7 @@ export async function runIn(context: CliContext, args: readonly string[]): Promi
     await program.run(args, context);
     return 0;
   } catch (error) {
+    context.outlastReader?.();
     const cause: unknown = error instanceof ExitWith ? error.reason : error;
     const reason =
       cause instanceof AppError
@@ -100,6 +103,7 @@ function makeContext(out: Output, err: Output): CliContext {
         process.off('SIGTERM', listener);
       };
     },
+    outlastReader: (onLost = () => undefined) => void (onReaderGone = onLost),
     // Created on demand: the stream of a terminal takes milliseconds.
     get stdin() {
       return process.stdin;
@@ -145,9 +149,9 @@ function outputOf(fd: 1 | 2, makeStream: () => NodeJS.WriteStream): OwnOutput {
   };
 }
 
-/** Ends a command whose output has failed: quietly if its reader has exited (`| head`). */
+/** Ends a command whose output has failed: quietly if its reader has exited, but see `outlastReader`. */
 function ended(error: unknown): void {
-  if (error instanceof Error && 'code' in error && error.code === 'EPIPE') process.exit(0);
+  if (error instanceof Error && 'code' in error && error.code === 'EPIPE') return onReaderGone();
   writeNow(2, Buffer.from(`error: the output is incomplete: ${messageOf(error)}\n`), () => undefined);
   process.exit(1);
 }

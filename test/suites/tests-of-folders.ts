@@ -64,7 +64,7 @@ export const testsOfFolders: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/base': ['e2e/product/{messages,bad-input,bounds}', 'e2e/cluster/limits'],
   'src/cli': [
-    'e2e/product/{*commands,*habits,completion,compose-run,copy-prune,interrupt,nothing,terminal}',
+    'e2e/product/{*commands,*habits,completion,compose-run,gone-clients,copy-prune,interrupt,nothing,terminal}',
     'conformance/*',
     'e2e/manual/*',
     'e2e/releases/*-{manual,tutorials}',

@@ -30,6 +30,7 @@ type Options = Readonly<Record<string, unknown>>;
 export const buildCommand: Definition = defineCommand('build', runBuildCommand, declare);
 
 async function runBuildCommand({ args: words, options }: Parsed, context: CliContext): Promise<void> {
+  context.outlastReader?.();
   const call = text(options['call']) ?? 'build';
   if (!['build', 'check', 'lint'].includes(call))
     throw notSupported(`build --call ${call}`, 'use --call check to check a Dockerfile');

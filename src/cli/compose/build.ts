@@ -19,6 +19,7 @@ export async function build(
   services: readonly string[],
   options: Options,
 ): Promise<void> {
+  context.outlastReader?.();
   // Scripts still use Compose's old place for this flag.
   const flags = { ...given, progress: text(options['progress']) ?? given.progress };
   const loaded = await projectOf(context, flags, services);

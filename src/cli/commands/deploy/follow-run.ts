@@ -24,6 +24,7 @@ export async function followRun(
   given: Omit<UploadOrder, 'id'>,
   onQueued: () => Promise<void>,
 ): Promise<RunEnd> {
+  context.outlastReader?.();
   const order = { ...given, id: randomHexId(realRandom).slice(0, 32) };
   const interrupted = new AbortController();
   const unsubscribe = context.onInterrupt(() => interrupted.abort());
