@@ -127,7 +127,7 @@ export const ofCommands: readonly Intended[] = [
       isUntouched(turn.ours, service),
   },
   {
-    quote: 'All services are built.',
+    quote: 'Here, all services are built.',
     explains: ({ service }, { step, workspace }) => {
       const { build, develop } =
         checkoutOf(workspace).model.services[service.replace(/^[^_]+_/, '')] ?? {};
