@@ -197,9 +197,15 @@ function composeCommand(drawing: Drawing): Step {
   );
 }
 
+/** Prints twice, waits for the end of its input, and then leaves a file. */
+const slowScript = ['echo', 'sleep 0.5', 'echo', 'cat', 'cp /tmp/index.html /tmp/copied']
+  .join('&&')
+  .replaceAll(' ', '${IFS}');
+
 function containerCommand(drawing: Drawing): Step {
   const { random, kind } = drawing;
   if (kind === 'swarm' && chance(random, 15)) return `exec ${containerOf(drawing)}.task true`;
+  if (chance(random, 8)) return `hang-up exec -i ${containerOf(drawing)} sh -c ${slowScript}`;
   const verbs =
     kind === 'swarm' ? ['kill', 'kill', 'rm -f', 'stop'] : ['kill', 'rm -f', 'stop', 'start', 'restart'];
   return chance(random, 80)
@@ -207,6 +213,7 @@ function containerCommand(drawing: Drawing): Step {
     : pick(random, [
         'volume prune -af',
         'network prune -f',
+        'yes network prune',
         'image prune -af',
         `pull ${repository}:latest`,
         'volume rm app_data',

@@ -20,6 +20,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   turns,
   hostNetwork,
   adoption,
+  blueGreen,
   move,
   foreground,
   rehearsal,
@@ -150,6 +151,21 @@ function* adoption(now: () => Drawing, version: number): Generator<Step> {
   yield `set ${name} {image: 1}`;
   yield deployment(now());
   yield `type-hint ${stack}_${name}`;
+}
+
+/** Two projects have the same services on one network, and a service of one of them stops. */
+function* blueGreen(now: () => Drawing, version: number): Generator<Step> {
+  const { kind, workspace } = now();
+  const { model, override } = checkoutOf(workspace);
+  const names = Object.keys(model.services).filter(
+    (one) => model.services[one].environment?.JOB === undefined,
+  );
+  const isUnsuited = /ports|network|container_name/.test(JSON.stringify([model, override]));
+  if (kind === 'swarm' || isUnsuited || 'other' in workspace.checkouts)
+    return yield* release(now, version);
+  yield* names.map((name) => `set ${name}.networks [front]`);
+  yield* ['declare networks.front {name: shared}', 'compose up -d', 'cd other', 'compose up -d'];
+  yield* [`compose stop ${someService(now())}`, `cd ${workspace.cwd}`];
 }
 
 /** Work goes on in a second project, or a second checkout. */

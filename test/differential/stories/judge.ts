@@ -370,8 +370,10 @@ async function silentNames({ ours: { after }, earlier }: Turn): Promise<Finding[
   );
   if (pairs.length === 0) return [];
   const { from, name } = pairs[earlier.length % pairs.length];
-  const answer = await answerTo(from, name);
-  return answer === name
+  // If another project has a service of that name, their addresses take turns.
+  const answers = [await answerTo(from, name), await answerTo(from, name)];
+  const answer = answers.find((one) => one !== name);
+  return answer === undefined
     ? []
     : [{ aspect: 'name', service: from.service, text: `${answer || 'nothing'} answers as ${name}` }];
 }

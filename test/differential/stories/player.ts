@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -92,14 +93,16 @@ export class Player {
     if (step.startsWith('note-image ')) return this.#noteImage(step.split(' ')[1]);
     if (step.includes(mergedFile)) await this.#merge();
     const args = (await this.#withNetworkId(step))
-      .replace(/^interrupt |^ask | &$/, '')
+      .replace(/^(?:interrupt|ask|hang-up|yes) | &$/, '')
       .replace(/@(\w+)\.task/, (_, service) => firstOf(before, service)?.taskName ?? 'absent')
       .replace(/@(\w+)/, (_, service) => firstOf(before, service)?.id ?? 'absent')
       .replace(notedImage, this.#notedImage)
       .split(' ')
       .map((word) => (word === '""' ? '' : word));
     const child = this.#stage.start(this.#workspace.cwd, args);
+    if (step.startsWith('hang-up ')) return hangUp(child);
     const ended = runProcess(() => child, {
+      input: step.startsWith('yes ') ? 'y\n' : '',
       timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),
     });
     if (isQuestion(step))
@@ -216,6 +219,15 @@ export class Player {
       if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text);
     }
   }
+}
+
+/** Kills a client at its first output, and gives its command the time to go on. */
+async function hangUp(child: ChildProcess): Promise<Result> {
+  child.stdout?.once('data', () => process.kill(-Number(child.pid), 'SIGKILL'));
+  child.stderr?.resume();
+  const [code] = await once(child, 'exit');
+  await setTimeout(stretched(silenceMs));
+  return { code: code ?? 0, stderr: '' };
 }
 
 function isRunning({ exitCode, signalCode }: ChildProcess): boolean {

@@ -17,6 +17,7 @@ export type EpisodeName =
   | 'turns'
   | 'hostNetwork'
   | 'adoption'
+  | 'blueGreen'
   | 'move'
   | 'foreground'
   | 'rehearsal'

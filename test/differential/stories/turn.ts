@@ -35,7 +35,7 @@ export function serves(scene: Scene, service: string): boolean {
 
 /** `compose up`, `service update`, `kill` … */
 export function verbOf(step: Step): string {
-  const plain = step.replace(/--profile tools |--dry-run |--env-file typo.env /g, '');
+  const plain = step.replace(/^(?:hang-up|yes) |--profile tools |--dry-run |--env-file typo.env /g, '');
   return (
     /^(?:interrupt |ask )?(?:(?:compose|stack|service|secret|config|volume|network|image) )?\S+/.exec(
       plain,
