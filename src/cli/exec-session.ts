@@ -1,6 +1,5 @@
 import { execInContainer } from '../api/containers.ts';
-import { encodeFrame, frameTypes } from '../wire/frames.ts';
-import { type ApiClient, type CliContext, ExitWith } from './context.ts';
+import type { ApiClient, CliContext } from './context.ts';
 import { variablesOf } from './env-file.ts';
 import { runStreams } from './stream-session.ts';
 import { refuseOnWindows } from '../os/desktop/windows.ts';
@@ -36,12 +35,5 @@ export async function execIn(call: ExecCall): Promise<void> {
   if (call.isTty && body.stdin) refuseOnWindows('a terminal in a container');
   const connection = await call.client.connect(execInContainer, { name: call.containerId, body });
   const { isTty } = call;
-  // A command such as `tail -f` would never end by itself once its reader has exited.
-  let isKilled = false;
-  context.outlastReader?.(() => {
-    if (!isKilled) connection.socket.write(encodeFrame(frameTypes.signal, Buffer.from('SIGKILL')));
-    isKilled = true;
-  });
-  const end = await runStreams({ context, connection, isTty, isInteractive: body.stdin });
-  throw isKilled ? new ExitWith(0) : end;
+  throw await runStreams({ context, connection, isTty, isInteractive: body.stdin });
 }

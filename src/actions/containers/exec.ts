@@ -1,4 +1,4 @@
-import type { Duplex } from 'node:stream';
+import { type Duplex, finished } from 'node:stream';
 import { execInContainer } from '../../api/containers.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { ExecSession } from '../../engine/engine.ts';
@@ -20,34 +20,39 @@ export const execAction: Action = action(
     const { detach, user, workingDir, ...rest } = body;
     const request = { ...rest, user: user ?? undefined, workingDir: workingDir ?? undefined };
     const { id } = findContainer(context.engine, name);
-    // A command on a terminal ends with its connection, as with ssh.
-    const hasTerminal = request.tty === true && detach !== true;
-    const session = await execNow(context, id, hasTerminal ? { ...request, signal } : request);
-    return (socket: Duplex, head: Uint8Array) => {
-      if (detach === true) return disconnect(session, socket);
-      if (hasTerminal) return serveSession(session, socket, head, () => undefined);
-      return serveOnPipes(session, socket, head);
-    };
+    if (detach === true) {
+      const session = await execNow(context, id, request);
+      return (socket: Duplex) => disconnect(session, socket);
+    }
+    const cutOff = request.stdin === true && request.tty !== true ? new AbortController() : undefined;
+    const session = await execNow(context, id, request, { killFirst: signal, endAll: cutOff?.signal });
+    return (socket: Duplex, head: Uint8Array) =>
+      serveSession(
+        cutOff === undefined ? session : withGuardedInput(session, socket, cutOff),
+        socket,
+        head,
+      );
   },
 );
 
-/** If the client goes away, the command goes on. But one that has got only a part of its input must not commit that. */
-function serveOnPipes(session: ExecSession, socket: Duplex, head: Uint8Array): Promise<void> {
-  let isInputUnfinished = false;
-  const watched: ExecSession = {
+/**
+ * Keeps a command from waiting for the input of a client that has died. If it has got a part of its input, all its
+ * processes are ended, so that none commits that part. Otherwise, it gets the end of its input.
+ */
+function withGuardedInput(session: ExecSession, socket: Duplex, cutOff: AbortController): ExecSession {
+  let isUnfinished = false;
+  finished(socket, { writable: false }, () => (isUnfinished ? cutOff.abort() : session.endInput()));
+  return {
     ...session,
     write: (chunk) => {
-      isInputUnfinished = true;
+      isUnfinished = true;
       return session.write(chunk);
     },
     endInput: () => {
-      isInputUnfinished = false;
+      isUnfinished = false;
       session.endInput();
     },
   };
-  return serveSession(watched, socket, head, () =>
-    isInputUnfinished ? session.kill('SIGKILL') : session.endInput(),
-  );
 }
 
 /**

@@ -84,14 +84,20 @@ export const preparedExecActions: readonly Action[] = [
   }),
 ];
 
-/** `exec` in one step. `signal` kills the command. */
+/** `killFirst` kills the first process of a command, and `endAll` ends all its processes. */
+type Endings = { readonly killFirst?: AbortSignal; readonly endAll?: AbortSignal | undefined };
+
+/** `exec` in one step. */
 export function execNow(
   context: Context,
   containerId: string,
-  { signal, ...request }: PreparedExec & Pick<ExecOptions, 'signal'>,
+  request: PreparedExec,
+  endings: Endings = {},
 ): Promise<ExecSession> {
-  const input = { stdin: request.stdin === true, ...(signal === undefined ? {} : { signal }) };
-  return run(context, prepare(context, containerId, request), input);
+  return run(context, prepare(context, containerId, request), {
+    stdin: request.stdin === true,
+    ...endings,
+  });
 }
 
 /** The commands of a container that have not ended, including those that wait for their start. */
@@ -131,15 +137,15 @@ function serving(context: Context, exec: Exec): Serve {
         else late.fail(failure);
       })
       .catch(late.fail);
-    const onClientGone = exec.request.tty === true ? () => undefined : late.session.endInput;
-    return serveSession(late.session, socket, head, onClientGone);
+    if (exec.request.tty !== true) socket.once('close', late.session.endInput);
+    return serveSession(late.session, socket, head);
   };
 }
 
 async function run(
   context: Context,
   exec: Exec,
-  { stdin, signal }: Pick<ExecOptions, 'stdin' | 'signal'>,
+  { stdin, killFirst, endAll }: Pick<ExecOptions, 'stdin'> & Endings,
 ): Promise<ExecSession> {
   requireUnused(exec);
   const {
@@ -154,7 +160,7 @@ async function run(
   // Only the first process is killed: a job that a user has started with `nohup` outlives the connection.
   const kill = (): void => exec.session?.kill('SIGKILL');
   const end = (exitCode: number): void => {
-    signal?.removeEventListener('abort', kill);
+    killFirst?.removeEventListener('abort', kill);
     const request = { ...exec.request, environment: {} };
     remember(context, Object.assign(exec, { state: 'exited', session: null, request, exitCode }));
   };
@@ -164,9 +170,10 @@ async function run(
     const session = (exec.session = await context.engine.containers.exec(exec.containerId, {
       ...options,
       leavesBackground: true,
+      ...(endAll !== undefined && { signal: endAll }),
     }));
-    if (signal?.aborted === true) kill();
-    signal?.addEventListener('abort', kill);
+    if (killFirst?.aborted === true) kill();
+    killFirst?.addEventListener('abort', kill);
     if (exec.request.size !== undefined)
       session.resize(exec.request.size.columns, exec.request.size.rows);
     session.exitCode.then(

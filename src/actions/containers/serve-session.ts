@@ -1,4 +1,4 @@
-import { type Duplex, finished } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { object, parseStrict, integerFrom } from '../../base/shape.ts';
@@ -9,13 +9,12 @@ import { limitedJson } from '../../base/json-limits.ts';
 
 /**
  * Connects a client with a command in a container until the command exits. The last frame has its exit code,
- * or the error. `onClientGone` is called if the client leaves before that.
+ * or the error.
  */
 export async function serveSession(
   session: ExecSession,
   socket: Duplex,
   head: Uint8Array,
-  onClientGone: () => void = session.endInput,
 ): Promise<void> {
   const decoder = new TextDecoder();
   session.onOutput((stream, chunk) => writeFrame(socket, frameTypes[stream], chunk));
@@ -29,7 +28,6 @@ export async function serveSession(
   read(head);
   socket.on('data', (chunk: Uint8Array) => void (read(chunk) || socket.destroy()));
   socket.resume();
-  const stopWatching = finished(socket, { writable: false }, onClientGone);
   try {
     const exitCode = await session.exitCode;
     const failure = session.failure();
@@ -38,8 +36,6 @@ export async function serveSession(
     endSession(socket, {
       error: error instanceof AppError ? error : { code: 'BASE_INTERNAL', message: String(error) },
     });
-  } finally {
-    stopWatching();
   }
 }
 

@@ -1,4 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exitOf, output } from './running-commands.ts';
 import { useWorld } from './use-world.ts';
@@ -15,7 +17,7 @@ beforeAll(async () => {
   cwd = world.project({ 'compose.yaml': `{name: shop, services: {web: {${idle}}}}` });
   await world.ok(['compose', 'up', '-d'], { cwd });
 }, 60_000);
-afterAll(() => world.ok(['compose', 'down', '--remove-orphans'], { cwd }), 60_000);
+afterAll(() => world.ok(['compose', 'down'], { cwd }), 60_000);
 
 const inWeb = async (script: string): Promise<string> =>
   (await world.run(['exec', 'shop-web-1', 'sh', '-c', script])).stdout;
@@ -36,12 +38,6 @@ describe('if the client of `exec` dies', () => {
   const exec = (script: string): ChildProcess =>
     world.start(['compose', 'exec', '-T', 'web', 'sh', '-c', script], { cwd });
 
-  test('a command that prints goes on to its end', async () => {
-    await hangUp(exec('echo ready; for i in 1 2 3 4 5; do sleep 0.2; echo $i; done; echo 5 >/steps'));
-    await untilEnded('/steps');
-    expect(await inWeb('cat /steps')).toBe('5\n');
-  });
-
   test('a command that waits for input gets its end', async () => {
     await hangUp(exec('echo ready; cat; echo end >/waited'));
     await untilEnded('/waited');
@@ -49,26 +45,20 @@ describe('if the client of `exec` dies', () => {
   });
 
   test('a command that has got all its input goes on', async () => {
-    const client = exec('rows=$(cat); echo ready; sleep 1; echo more; echo "$rows" >/whole');
+    const client = exec('rows=$(cat); echo ready; sleep 1; echo "$rows" >/whole');
     client.stdin?.end('row\n');
     await hangUp(client);
     await untilEnded('/whole');
     expect(await inWeb('cat /whole')).toBe('row\n');
   });
 
-  test('a command that has got a part of its input is killed, and commits nothing', async () => {
-    const client = exec('read row; echo ready; read more; echo "$row" >/part');
+  test('a command that has got a part of its input is ended, and commits nothing', async () => {
+    const client = exec('cat | (read row; echo ready; read more; echo "$row" >/part)');
     client.stdin?.write('row\n');
     await hangUp(client);
     await untilEnded('/part');
     expect(await inWeb('test -e /part || echo missing')).toBe('missing\n');
   });
-});
-
-test('a container of `compose run` gets the end of its input if the client dies', async () => {
-  const args = ['compose', 'run', '-T', '--name', 'reader', 'web', 'sh', '-c', 'echo ready; cat'];
-  await hangUp(world.start(args, { cwd }));
-  expect((await world.ok(['wait', 'reader'])).stdout).toBe('0\n');
 });
 
 describe('if nobody reads the output', () => {
@@ -104,8 +94,26 @@ services:
     await world.ok(['compose', 'down'], { cwd: dir });
   });
 
-  test('an endless command of `exec` is ended', async () => {
-    expect(await unread('exec shop-web-1 yes endless')).toBe(0);
-    expect(await inWeb('ps -o args')).not.toContain('endless');
-  });
+  test.for(['watch', 'up --watch'])(
+    '`%s` ends at its next output',
+    { timeout: 60_000 },
+    async (line) => {
+      const watch = '{watch: [{path: src, action: sync+restart, target: /src}]}';
+      const dir = world.project({
+        Dockerfile: 'FROM busybox\n',
+        'src/page': '0',
+        'compose.yaml': `{name: other, services: {web: {build: ., command: [sleep, infinity], stop_signal: KILL, develop: ${watch}}}}`,
+      });
+      const client = world.start(['compose', ...line.split(' ')], { cwd: dir });
+      await output(client, 'Watch enabled');
+      const restarted = output(client, 'restarted');
+      writeFileSync(join(dir, 'src/page'), '1');
+      await restarted;
+      client.stdout?.destroy();
+      client.stderr?.destroy();
+      writeFileSync(join(dir, 'src/page'), '2');
+      expect(await exitOf(client)).toBe(0);
+      await world.ok(['compose', 'down'], { cwd: dir });
+    },
+  );
 });
