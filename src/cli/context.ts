@@ -25,9 +25,9 @@ export type CliContext = {
   readonly onInterrupt: (listener: () => void) => () => void;
   /**
    * Lets the command finish even if the reader of its output exits (`| head`), so that its exit code is true. Without
-   * this call, the command then ends with 0, as `logs -f` has to. `onLost` is called for output that is lost.
+   * this call, the command then ends with 0. A command that never ends by itself, such as `watch`, deletes this function.
    */
-  readonly outlastReader?: (onLost?: () => void) => void;
+  outlastReader?: () => void;
   readonly stdin: NodeJS.ReadStream;
   /** Whether a script has started the command. If this is absent, the command counts as typed. */
   readonly isStartedByScript?: () => boolean;

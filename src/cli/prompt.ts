@@ -44,7 +44,12 @@ export async function confirm(context: CliContext, question: string): Promise<bo
 export async function confirmAsDocker(context: CliContext, question: string): Promise<boolean> {
   if (context.stdin.isTTY) return await confirm(context, question);
   await context.err.write(`${question}\n`);
-  return isYes(await readLine(context.stdin, false)) || (await confirm(context, question));
+  if (isYes(await readLine(context.stdin, false))) return true;
+  throw new AppError({
+    code: 'CLI_USAGE',
+    message: 'there is no terminal to confirm the removal, and the input is not "y"',
+    hint: 'add --force',
+  });
 }
 
 /** The question of the `prune` commands, after a sentence or list of what they remove. Errors: CLI_USAGE. */

@@ -13,11 +13,9 @@ export async function runChange(options: {
   readonly printer: ProgressPrinter;
   /** Given by callers that handle Ctrl-C themselves. Aborting it detaches. */
   readonly signal?: AbortSignal;
-  /** The command goes on to follow logs, so it has to end when nobody reads them. */
-  readonly isBeforeLogs?: boolean;
 }): Promise<void> {
   const { context, printer } = options;
-  if (options.isBeforeLogs !== true) context.outlastReader?.();
+  context.outlastReader?.();
   const end = new AbortController();
   const signal = options.signal ?? end.signal;
   let hasBegun = false;

@@ -9,7 +9,7 @@ import { program } from './program.ts';
 import { isNewWarning } from './warn-once.ts';
 import { isInGroupOfParent } from './is-typed.ts';
 
-let onReaderGone = (): void => process.exit(0);
+let outlastsReader = false;
 
 /**
  * Runs a command line. Returns the exit code: 0 success, 1 failure, 3 usage error, 4 daemon not reachable,
@@ -103,7 +103,7 @@ function makeContext(out: Output, err: Output): CliContext {
         process.off('SIGTERM', listener);
       };
     },
-    outlastReader: (onLost = () => undefined) => void (onReaderGone = onLost),
+    outlastReader: () => void (outlastsReader = true),
     // Created on demand: the stream of a terminal takes milliseconds.
     get stdin() {
       return process.stdin;
@@ -149,9 +149,10 @@ function outputOf(fd: 1 | 2, makeStream: () => NodeJS.WriteStream): OwnOutput {
   };
 }
 
-/** Ends a command whose output has failed: quietly if its reader has exited, but see `outlastReader`. */
+/** Ends a command whose output has failed. If the reader has exited (`| head`), it ends quietly, or may finish first. */
 function ended(error: unknown): void {
-  if (error instanceof Error && 'code' in error && error.code === 'EPIPE') return onReaderGone();
+  if (error instanceof Error && 'code' in error && error.code === 'EPIPE')
+    return outlastsReader ? undefined : process.exit(0);
   writeNow(2, Buffer.from(`error: the output is incomplete: ${messageOf(error)}\n`), () => undefined);
   process.exit(1);
 }

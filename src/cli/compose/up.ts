@@ -26,7 +26,8 @@ export async function up(
 ): Promise<void> {
   const options = parseUpOptions(flags, services, given);
   checkHarmlessConflicts(context, given);
-  if (options.attach === null || options.attach.exitCodeFrom !== null) context.outlastReader?.();
+  if (options.attach?.exitCodeFrom === null) delete context.outlastReader;
+  context.outlastReader?.();
   const modes = printModes(context, flags);
   const terminal = shareTerminal(context, modes);
   const client = await context.daemon();
@@ -73,7 +74,6 @@ export async function up(
         for await (const one of events) if (one.kind === 'progress') yield one.event;
       },
       ...(signal === undefined ? {} : { signal }),
-      isBeforeLogs: options.attach !== null,
     }).catch((error: unknown) => refuse(context, error));
   const loaded = await followDeploy(until('loaded', events), following);
   assert(loaded?.kind === 'loaded', 'a deployment begins with its project');

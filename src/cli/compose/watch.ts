@@ -15,6 +15,7 @@ export async function watch(
   services: readonly string[],
   options: Options,
 ): Promise<void> {
+  delete context.outlastReader;
   const { deployment } = await projectOf(context, flags, services);
   const triggers = watchTriggers(deployment.project, services);
   const deploy = (names: readonly string[], more: Options): Promise<void> =>
