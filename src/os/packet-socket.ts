@@ -14,7 +14,7 @@ export type PacketSocket = {
   readonly write: (chunk: Uint8Array) => Backpressure;
   /** Ends the output; the peer reads the end of the stream. */
   readonly endWrites: () => void;
-  /** Resolves when the peer has closed the connection and everything is read. */
+  /** Resolves after `close`, or when the peer has closed the connection and the listener has got all packets. */
   readonly ended: Promise<void>;
   readonly close: () => void;
 };
@@ -67,9 +67,6 @@ export function connectPacketSocket(dir: string, name: string): PacketSocket {
     address.writeUInt16LE(afUnix, 0);
     address.write(`/proc/self/fd/${folder}/${name}`, 2);
     checked('connect', calls.connect(connection, address, addressBytes), `${dir}/${name}`);
-    const packets = packetsOf(calls, { fd, connection });
-    checked('dup3', calls.dup3(connection, fd, 0o2000000));
-    return packets;
   } catch (error) {
     closeSync(fd);
     closeFd(connection);
@@ -77,6 +74,9 @@ export function connectPacketSocket(dir: string, name: string): PacketSocket {
   } finally {
     closeFd(folder);
   }
+  const packets = packetsOf(calls, { fd, connection });
+  checked('dup3', calls.dup3(connection, fd, 0o2000000));
+  return packets;
 }
 
 /** `fd` belongs to the stream of Node.js. `connection` stays open until that stream has closed. */
