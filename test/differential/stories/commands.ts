@@ -197,15 +197,15 @@ function composeCommand(drawing: Drawing): Step {
   );
 }
 
-/** Prints twice, waits for the end of its input, and then leaves a file. */
-const slowScript = ['echo', 'sleep 0.5', 'echo', 'cat', 'cp /tmp/index.html /tmp/copied']
+/** Prints, waits for the end of its input, and then leaves a file. */
+const readingScript = ['echo', 'cat', 'cp /tmp/index.html /tmp/copied']
   .join('&&')
   .replaceAll(' ', '${IFS}');
 
 function containerCommand(drawing: Drawing): Step {
   const { random, kind } = drawing;
   if (kind === 'swarm' && chance(random, 15)) return `exec ${containerOf(drawing)}.task true`;
-  if (chance(random, 8)) return `hang-up exec -i ${containerOf(drawing)} sh -c ${slowScript}`;
+  if (chance(random, 8)) return `hang-up exec -i ${containerOf(drawing)} sh -c ${readingScript}`;
   const verbs =
     kind === 'swarm' ? ['kill', 'kill', 'rm -f', 'stop'] : ['kill', 'rm -f', 'stop', 'start', 'restart'];
   return chance(random, 80)

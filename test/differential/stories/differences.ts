@@ -91,8 +91,8 @@ function versionOf(one: Container): string {
 }
 
 /** Without the network that an engine chooses for a service of `service create`. */
-function networksOf({ networks }: Container): string {
-  return networks.filter((one) => !/^(?:bridge|(?:solo|\w+_\w+)_default)$/.test(one)).join();
+function networksOf({ networks, service }: Container): string {
+  return networks.filter((one) => one !== 'bridge' && one !== `${service}_default`).join();
 }
 
 function hadSame(

@@ -225,7 +225,7 @@ export class Player {
 async function hangUp(child: ChildProcess): Promise<Result> {
   child.stdout?.once('data', () => process.kill(-Number(child.pid), 'SIGKILL'));
   child.stderr?.resume();
-  const [code] = await once(child, 'exit');
+  const [code] = await once(child, 'exit', { signal: AbortSignal.timeout(stretched(commandMs)) });
   await setTimeout(stretched(silenceMs));
   return { code: code ?? 0, stderr: '' };
 }

@@ -64,8 +64,9 @@ export const ofStacks: readonly Intended[] = [
   },
   {
     quote: 'The `--mount` of a service refuses `volume-opt` and `volume-label`.',
-    explains: ({ service }, { ours }) =>
-      /^(?:solo)?$/.test(service) && ours.stderr.includes("a service can't set the driver, options"),
+    explains: ({ aspect, service }, { ours }) =>
+      (/^(?:exit|volumes)$/.test(aspect) || (aspect === 'state' && service === 'solo')) &&
+      ours.stderr.includes("a service can't set the driver, options"),
   },
   {
     quote: 'A container that you `stop` stays stopped.',
