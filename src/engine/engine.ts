@@ -374,6 +374,8 @@ export type ExecOptions = {
    * seconds, whatever they do. A command with a signal is also ended when the engine closes.
    */
   readonly signal?: AbortSignal;
+  /** Closing the engine doesn't end the command, although it has a `signal`. */
+  readonly survivesClose?: boolean;
 };
 
 /**

@@ -157,7 +157,7 @@ async function run(
     privileged = false,
   } = exec.request;
   const options = { id: exec.id, argv, environment, user, workingDir, tty, privileged, stdin };
-  // Only the first process is killed: a job that a user has started with `nohup` outlives the connection.
+  // This only kills the first process, and so spares a job that a user has started with `nohup`.
   const kill = (): void => exec.session?.kill('SIGKILL');
   const end = (exitCode: number): void => {
     killFirst?.removeEventListener('abort', kill);
@@ -170,7 +170,7 @@ async function run(
     const session = (exec.session = await context.engine.containers.exec(exec.containerId, {
       ...options,
       leavesBackground: true,
-      ...(endAll !== undefined && { signal: endAll }),
+      ...(endAll !== undefined && { signal: endAll, survivesClose: true }),
     }));
     if (killFirst?.aborted === true) kill();
     killFirst?.addEventListener('abort', kill);

@@ -21,11 +21,17 @@ export class ExecEndings {
     this.#context = context;
   }
 
-  endOnAbort(container: ManagedContainer, session: StartedExec, signal: AbortSignal): ExecSession {
+  endOnAbort(
+    container: ManagedContainer,
+    session: StartedExec,
+    signal: AbortSignal,
+    survivesClose: boolean,
+  ): ExecSession {
     const exit = Promise.withResolvers<number>();
     let ending: Promise<void> | null = null;
     const end = (): Promise<void> => {
       if (ending !== null) return ending;
+      this.#ends.add(end);
       ending = this.#end(container, session).finally(forget);
       waitAtMost(this.#context.clock, callerMsMax, ending).then(() => {
         session.onOutput(() => undefined);
@@ -43,7 +49,7 @@ export class ExecEndings {
       forget();
       exit.resolve(session.exitCode);
     };
-    this.#ends.add(end);
+    if (!survivesClose) this.#ends.add(end);
     session.exitCode.then(onExit, onExit);
     if (signal.aborted) onAbort();
     else signal.addEventListener('abort', onAbort);

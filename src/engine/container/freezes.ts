@@ -50,10 +50,10 @@ export class Freezes {
     const forget = (): void => void this.#execs.delete(exec);
     this.#execs.add(exec);
     exec.session.then((session) => session.exitCode).then(forget, forget);
-    const { signal } = options;
+    const { signal, survivesClose = false } = options;
     return signal === undefined
       ? exec.session
-      : this.#parts.endings.endOnAbort(container, await exec.session, signal);
+      : this.#parts.endings.endOnAbort(container, await exec.session, signal, survivesClose);
   }
 
   /** Holds the locks of all the containers, so that those that are stopped or paused stay so. */

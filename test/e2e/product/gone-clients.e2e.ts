@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exitOf, output } from './running-commands.ts';
@@ -60,6 +60,22 @@ describe('if the client of `exec` dies', () => {
     expect(await inWeb('test -e /part || echo missing')).toBe('missing\n');
   });
 });
+
+test('a daemon that stops leaves the children of a command that has got all its input', async () => {
+  const script = '(cat; echo ready; until test -e /go; do sleep 0.1; done; echo done >/child); true';
+  const client = world.start(['compose', 'exec', '-T', 'web', 'sh', '-c', script], { cwd });
+  client.stdin?.end('row\n');
+  await output(client, 'ready');
+  const pid = await world.daemonPid();
+  process.kill(pid, 'SIGTERM');
+  await eventually(
+    () => existsSync(`/proc/${pid}/exe`),
+    (isRunning) => !isRunning,
+  );
+  await inWeb('touch /go');
+  await untilEnded('/child');
+  expect(await inWeb('cat /child')).toBe('done\n');
+}, 60_000);
 
 describe('if nobody reads the output', () => {
   function unread(line: string, dir: string = cwd): Promise<number | null> {
