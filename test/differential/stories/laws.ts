@@ -203,8 +203,11 @@ function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
     if (version !== undefined && !hasBrokenVersion(workspace))
       faults.push(...own.flatMap((one) => mismatches(one, { VERSION: version })));
     const count = / scale .*=(\d)/.exec(step)?.[1];
+    // In the host's network, a second replica crashes, because the first one has its port.
+    const hasRoom = Number(count) < 2 || !own.some((one) => one.networks.includes('host'));
     if (
       count !== undefined &&
+      hasRoom &&
       serves(before, service) &&
       !hasBrokenVersion(workspace) &&
       own.length !== Number(count)

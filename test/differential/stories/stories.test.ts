@@ -61,6 +61,7 @@ const web = {
   policy: 'always',
   variables: { VERSION: '1', IMAGE: '1' },
   files: {},
+  networks: [],
 };
 const updated = { ...web, id: 'b', variables: { VERSION: '2', IMAGE: '1' } };
 
