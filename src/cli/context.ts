@@ -25,7 +25,7 @@ export type CliContext = {
   readonly onInterrupt: (listener: () => void) => () => void;
   /**
    * Lets the command finish even if the reader of its output exits (`| head`), so that its exit code is true. Without
-   * this call, the command then ends with 0. A command that never ends by itself, such as `watch`, deletes this function.
+   * this call, the command then ends with 0. An endless command, such as `watch`, deletes this function.
    */
   outlastReader?: () => void;
   readonly stdin: NodeJS.ReadStream;

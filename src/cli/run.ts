@@ -149,7 +149,7 @@ function outputOf(fd: 1 | 2, makeStream: () => NodeJS.WriteStream): OwnOutput {
   };
 }
 
-/** Ends a command whose output has failed. If the reader has exited (`| head`), it ends quietly, or may finish first. */
+/** Ends a command whose output has failed. If its reader has exited, it ends quietly, or may finish first. */
 function ended(error: unknown): void {
   if (error instanceof Error && 'code' in error && error.code === 'EPIPE')
     return outlastsReader ? undefined : process.exit(0);

@@ -15,7 +15,7 @@ test('containers that join at the same time get separate subnets, which are free
   expect((await isolated.join('d'.repeat(64))).gateway).toBe(gateways[0]);
 });
 
-test('a build takes its subnet from the end of the pool, far from the networks that this node may get later', async () => {
+test('a build takes its subnet from the end of the pool, far from other networks', async () => {
   const { net, isolated } = withIsolatedNetworks(createFakeNet(), ['10.9.0.0/16']);
   await net.apply({ networks: [], endpoints: [], services: [], publishedPorts: [] });
   expect((await isolated.join('a'.repeat(64))).gateway).toBe('10.9.255.249');

@@ -118,7 +118,8 @@ services:
       const dir = world.project({
         Dockerfile: 'FROM busybox\n',
         'src/page': '0',
-        'compose.yaml': `{name: other, services: {web: {build: ., command: [sleep, infinity], stop_signal: KILL, develop: ${watch}}}}`,
+        'compose.yaml': `name: other
+services: {web: {build: ., command: [sleep, infinity], stop_signal: KILL, develop: ${watch}}}`,
       });
       const client = world.start(['compose', ...line.split(' ')], { cwd: dir });
       await output(client, 'Watch enabled');
