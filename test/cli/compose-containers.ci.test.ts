@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { createClient } from '../../src/api/client.ts';
 import type { ContainerSummary } from '../../src/api/containers.ts';
@@ -130,7 +131,7 @@ async function run(
     daemon: async () => client,
     daemonIfRunning: refuse,
     onInterrupt: () => () => undefined,
-    stdin: process.stdin,
+    stdin: Readable.from([]),
     nowMs: () => 3_600_000,
     messages: { isJson: false, isColoured: false },
   };
@@ -190,8 +191,7 @@ test('compose rm removes stopped containers after a confirmation, but none of `r
   expect((await run('rm', '-fsv', 'half')).asked).toEqual([
     '/v1/projects/shop/rm {"services":["half"],"stop":true,"volumes":true}',
   ]);
-  const { text, asked } = await run('rm');
-  expect([text.split(' ')[0], asked]).toEqual(['CLI_USAGE', []]);
+  expect(await run('rm')).toEqual({ text: expect.stringMatching(/\[y\/N\] \nCLI_USAGE /), asked: [] });
 });
 
 test('compose kill stops services permanently, and sends other signals to each container', async () => {
