@@ -36,8 +36,8 @@ export const execAction: Action = action(
 );
 
 /**
- * Keeps a command from waiting for the input of a client that has died. If it has got a part of its input, all its
- * processes are ended, so that none commits that part. Otherwise, it gets the end of its input.
+ * Keeps a command from waiting for the input of a client that has died. If only a part of the input has arrived, all
+ * processes of the command are ended, so that none commits that part. Otherwise, the command's input is closed.
  */
 function withGuardedInput(session: ExecSession, socket: Duplex, cutOff: AbortController): ExecSession {
   let isUnfinished = false;

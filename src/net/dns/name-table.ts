@@ -216,7 +216,7 @@ function clientsOf(
  * Resolves a name for a client: on the first of its networks that knows it, as in Docker; `name.network` only
  * asks that network. If all containers with the name are out of rotation, it resolves to all of them: an
  * unhealthy server is better than none. Another application's stopped service comes last. The client's own keeps its
- * place before later networks, so that the client doesn't write to another application's database there.
+ * place, so that the client doesn't write to another application's database on its next network.
  *
  * If a container looks up its own service, it gets the containers instead of the virtual address, with itself
  * first: some programs listen on the address of their own name (Kafka, ZooKeeper, Hadoop) and use it to find
