@@ -215,6 +215,11 @@ test('a template of compose ps can read the published ports', async () => {
   );
 });
 
+// Source: Docker Compose 2.40.3.
+test('compose ps --status lists a container of `run`, too', async () => {
+  expect((await run('ps', '--status', 'exited', '--services', 'web')).text).toBe('web\n');
+});
+
 test('compose ps -a lists a container of `run` with its service', async () => {
   const columns = ['--format', '{{.Name}} {{.Service}}'];
   const names = ['shop-web-1 web', 'shop-web-2 web'];

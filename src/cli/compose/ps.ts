@@ -32,8 +32,8 @@ export async function ps(
     .map((one) => ({ ...one, serviceName: serviceOf(one) }))
     .filter((one) => services.length === 0 || services.includes(one.serviceName ?? ''))
     .filter((one) => filters.equals('status', one.state))
-    // Containers of `compose run` are only listed with `--all`.
-    .filter((one) => options['all'] === true || one.labels['com.docker.compose.oneoff'] !== 'True')
+    // Containers of `compose run` are only listed with `--all` or a status.
+    .filter((one) => all || one.labels['com.docker.compose.oneoff'] !== 'True')
     .filter(
       (one) =>
         options['orphans'] !== false ||
