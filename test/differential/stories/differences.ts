@@ -28,6 +28,7 @@ const aspects: Readonly<Record<string, (one: Container, before: Scene) => string
   },
   // These files end with their container, so they come after the identity.
   scratch: ({ files, data }) => [files['/tmp/copied'], data['/scratch']].filter(Boolean).join(' '),
+  programs: ({ programs = [] }) => programs.join(' '),
 };
 
 export function differencesOf({ step, docker, ours }: Turn): Difference[] {

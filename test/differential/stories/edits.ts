@@ -279,6 +279,9 @@ function newContents(drawing: Drawing, version: number): Step[][] {
     ...Object.entries(byUse).flatMap(([use, steps]) =>
       text.includes(use) ? [steps, steps, steps] : [],
     ),
+    ...['token', 'settings', 'file'].flatMap((use) =>
+      new RegExp(`"${use}"|/${use}\\.txt`).test(text) ? [[`chmod 755 ${use}.txt`]] : [],
+    ),
     [`override ${name}.environment.EXTRA ${version}`],
     // The program also listens on port 81.
     ...(published === undefined ? [] : [[`override ${name}.ports ["${published}:81"]`]]),

@@ -21,6 +21,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   hostNetwork,
   adoption,
   blueGreen,
+  slowBuild,
   move,
   foreground,
   rehearsal,
@@ -41,7 +42,12 @@ function* release(now: () => Drawing, version: number): Generator<Step> {
   for (let left = pick(random, [0, 1, 1, 1, 1, 1, 2, 2]); left > 0; left -= 1) yield* edit(now, version);
   if (chance(random, 15)) yield command(now(), version);
   else if (kind === 'compose' && chance(random, 8)) yield `interrupt ${deployment(now())}`;
-  else yield deployment(now());
+  else yield* perhapsUnread(now(), deployment(now()));
+}
+
+/** Now and then, the command stands before `| head`. An attached `up` would end at once, with the exit code 0. */
+function perhapsUnread({ random }: Drawing, step: Step): Step[] {
+  return chance(random, 10) && !step.includes('--abort-on') ? ['close stdout', step] : [step];
 }
 
 /** A tag gets another image on this machine, and the next command is about something else. */
@@ -54,7 +60,7 @@ function* newImage(now: () => Drawing, version: number): Generator<Step> {
 export function* failure(now: () => Drawing, version: number): Generator<Step> {
   const { random } = now();
   const broken = yield* breakage(now(), version);
-  yield chance(random, 80) ? deployment(now()) : command(now(), version);
+  yield* chance(random, 80) ? perhapsUnread(now(), deployment(now())) : [command(now(), version)];
   if (chance(random, 35)) yield reaction(now(), broken);
   if (chance(random, 40)) yield command(now(), version);
   if (chance(random, 50)) yield 'reboot';
@@ -166,6 +172,12 @@ function* blueGreen(now: () => Drawing, version: number): Generator<Step> {
   yield* names.map((name) => `set ${name}.networks [front]`);
   yield* ['declare networks.front {name: shared}', 'compose up -d', 'cd other', 'compose up -d'];
   yield* [`compose stop ${someService(now())}`, `cd ${workspace.cwd}`];
+}
+
+/** A container joins a network that was idle when a build began. */
+function* slowBuild(now: () => Drawing, version: number): Generator<Step> {
+  if (now().kind === 'swarm') return yield* release(now, version);
+  yield* ['build slow &', `run --rm ${repository}:1 true`, '^C'];
 }
 
 /** Work goes on in a second project, or a second checkout. */

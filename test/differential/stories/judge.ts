@@ -27,7 +27,7 @@ import {
   type Turn,
   verbOf,
 } from './turn.ts';
-import { isBroken, needsOf } from './workspace.ts';
+import { isBroken, needsOf, projectOf } from './workspace.ts';
 
 export type Failure = Finding & { readonly turn: Turn };
 
@@ -174,21 +174,15 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
     !turn.ours.stderr.includes('Aborting')
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
-  // A sound deployment has to work from any state, unless another container has its name or its port.
-  const hasRival = turn.ours.before.containers.some(({ name, ports, state }) =>
-    [
-      `container name ${name} is taken`,
-      ...(state === 'stopped' ? [] : ports.map((port) => `port ${port}/`)),
-    ].some((text) => turn.ours.stderr.includes(text)),
-  );
+  // A sound deployment has to work from any state, unless something else has its name, its port or its subnet.
   const isRefused =
-    !hasRival &&
+    !hasRival(turn) &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
-  // If only one engine has refused a change, they have other versions to return to.
+  // If only one engine has refused a change, they have other versions to return to, and other rivals.
   const hasOtherVersions =
-    turn.step.includes('rollback') &&
+    (turn.step.includes('rollback') || hasRival(turn)) &&
     former.some(
       (one) => isDeployment(one) && differencesOf(one).some(({ aspect }) => aspect === 'exit'),
     );
@@ -210,6 +204,18 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn)),
+  );
+}
+
+/** Whether Flotilla has refused a name, a port or a subnet that something else really has. */
+function hasRival({ ours: { before, stderr }, workspace }: Turn): boolean {
+  const [, owner] = /CLUSTER_SUBNET_OVERLAP: .* of network ([^_]+)_/.exec(stderr) ?? [];
+  if (owner !== undefined) return owner !== projectOf(workspace);
+  return before.containers.some(({ name, ports, state }) =>
+    [
+      `container name ${name} is taken`,
+      ...(state === 'stopped' ? [] : ports.map((port) => `port ${port}/`)),
+    ].some((text) => stderr.includes(text)),
   );
 }
 

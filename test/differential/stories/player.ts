@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -49,6 +49,7 @@ export class Player {
   #lastOutputMs = 0;
   #notedImage = '';
   #lastStderr = '';
+  #lastStep = '';
 
   private constructor(stage: Stage) {
     this.#stage = stage;
@@ -71,6 +72,7 @@ export class Player {
   async play(step: Step): Promise<Result | null> {
     const result = await this.#play(step);
     this.#lastStderr = result?.stderr ?? '';
+    this.#lastStep = step;
     if (result === null || !waiting.test(step)) return result;
     return { ...result, unchecked: (await this.look()).containers.filter((one) => one.isUnchecked) };
   }
@@ -100,9 +102,10 @@ export class Player {
       .split(' ')
       .map((word) => (word === '""' ? '' : word));
     const child = this.#stage.start(this.#workspace.cwd, args);
+    if (this.#lastStep === 'close stdout' && this.#stage.outlastsReader) child.stdout?.destroy();
     if (step.startsWith('hang-up ')) return hangUp(child);
     const ended = runProcess(() => child, {
-      input: step.startsWith('yes ') ? 'y\n' : '',
+      input: inputOf(step),
       timeoutMs: stretched(step.endsWith(' &') ? 4 * commandMs : commandMs),
     });
     if (isQuestion(step))
@@ -218,7 +221,15 @@ export class Player {
       mkdirSync(dirname(path), { recursive: true });
       if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text);
     }
+    for (const [name, mode] of Object.entries(checkoutOf(this.#workspace).modes))
+      chmodSync(join(dir, name), mode);
   }
+}
+
+/** `run -i` gets more than a pipe holds, and its command reads none of it. */
+function inputOf(step: Step): string {
+  if (step.startsWith('ask run -i ')) return 'row\n'.repeat(250_000);
+  return step.startsWith('yes ') ? 'y\n' : '';
 }
 
 /** Kills a client at its first output, and gives its command the time to go on. */

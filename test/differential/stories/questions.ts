@@ -1,6 +1,7 @@
 import { seededRandom } from '../../fakes/seeded-random.ts';
 import { pick, type Step } from '../steps.ts';
 import { containerOf, type Drawing, ports, someService } from './edits.ts';
+import { repository } from './registry.ts';
 import { projectOf } from './workspace.ts';
 
 // What scripts ask an engine, from Docker's help. `ask` before a command compares what it prints.
@@ -66,6 +67,7 @@ function composeQuestion(drawing: Drawing): string {
     `compose port ${service} 80`,
     `compose images -q ${service}`,
     'compose volumes -q',
+    `run -i --rm --network none ${repository}:1 seq 3`,
     `compose config --${pick(random, ['services', 'volumes', 'networks', 'profiles', 'images'])}`,
     `ps --format {{.Names}} -f ${filter}`,
     `ps -a --format {{.Names}} -f ${filter}`,

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { DockerClient } from '../../docker/client.ts';
@@ -32,6 +32,8 @@ export type Container = {
   /** What a running container reads in its files, and the marks in its volumes, by path. */
   readonly files: Readonly<Record<string, string>>;
   readonly data: Readonly<Record<string, string>>;
+  /** Those of the `files` that can be run. */
+  readonly programs?: readonly string[];
   /** The other settings that a story changes, as the process has them. */
   readonly settings: Readonly<Record<string, string>>;
   readonly networks: readonly string[];
@@ -50,14 +52,8 @@ export type Scene = {
   readonly volumes: readonly string[];
 };
 
-const shownFiles = [
-  '/src/version',
-  '/bind/version',
-  '/file',
-  '/run/secrets/token',
-  '/settings',
-  '/tmp/copied',
-];
+const mountedFiles = ['/file', '/run/secrets/token', '/settings'];
+const shownFiles = ['/src/version', '/bind/version', ...mountedFiles, '/tmp/copied'];
 const dataDirs = ['/data', '/anonymous', '/scratch'];
 
 /** Reads through /proc what the containers see, which costs far less than `exec`. */
@@ -107,6 +103,7 @@ function containerOf(inspected: any, services: any[]): Container {
     files: Object.fromEntries(
       (pid === 0 ? [] : shownFiles).map((path) => [path, read(path)]).filter(([, one]) => one !== ''),
     ),
+    programs: pid === 0 ? [] : mountedFiles.filter((path) => isProgram(`/proc/${pid}/root${path}`)),
     data: Object.fromEntries(dirs.map((dir) => [dir, read(`${dir}/mark`) || 'empty'])),
     settings: pid === 0 ? {} : settingsOf(pid, inspected, service),
     networks: Object.keys(NetworkSettings.Networks ?? {})
@@ -123,6 +120,16 @@ function containerOf(inspected: any, services: any[]): Container {
       ),
     ],
   };
+}
+
+function isProgram(path: string): boolean {
+  try {
+    return (statSync(path).mode & 0o111) !== 0;
+  } catch (error) {
+    // The file is not mounted, or the container has ended.
+    if (/^(?:ENOENT|ESRCH|EACCES)$/.test(error.code)) return false;
+    throw error;
+  }
 }
 
 /** Leaves out each setting that has its default. */

@@ -23,6 +23,8 @@ export type Stage = {
   readonly start: (dir: string, args: readonly string[]) => ChildProcess;
   /** The steps that only Flotilla plays. */
   readonly events: Readonly<Record<string, () => Promise<unknown>>>;
+  /** Whether its commands go on if nobody reads their output. Docker's don't, so Docker skips `close stdout`. */
+  readonly outlastsReader: boolean;
   /** Only for Flotilla: the marks in all volumes, also in those that no container uses. */
   readonly marks?: () => string[];
   /** Removes all that a story has made. */
@@ -67,6 +69,7 @@ export async function dockerStage(opened: AsyncDisposableStack, kind: Kind): Pro
       });
     },
     events: {},
+    outlastsReader: false,
     clear: () => removeAll(api, kind),
   };
   return opened.adopt(stage, (one) => one.clear());
@@ -109,6 +112,7 @@ export async function flotillaStage(
       },
       'restart-daemon': () => world.killDaemon().then(wake),
     },
+    outlastsReader: true,
     marks: () =>
       globSync(join(world.dir, 'root/{,*/}volumes/*/*/mark')).map((path) => readFileSync(path, 'utf8')),
     clear: async () => {

@@ -18,6 +18,7 @@ export type EpisodeName =
   | 'hostNetwork'
   | 'adoption'
   | 'blueGreen'
+  | 'slowBuild'
   | 'move'
   | 'foreground'
   | 'rehearsal'

@@ -7,6 +7,8 @@ export type Checkout = {
   readonly model: any;
   readonly override: any;
   readonly files: Record<string, string>;
+  /** The files that `chmod` has named. */
+  readonly modes: Record<string, string>;
 };
 
 /** All that the edits of a story have made so far. */
@@ -19,6 +21,7 @@ export type Workspace = {
 
 const firstFiles = {
   'src/version': '1',
+  'slow/Dockerfile': `FROM ${repository}:1\nRUN sleep 999\n`,
   'bind/version': '1',
   'file.txt': '1',
   'token.txt': '1',
@@ -30,7 +33,7 @@ const firstFiles = {
 
 export const emptyWorkspace: Workspace = {
   cwd: 'app',
-  checkouts: { app: { model: { services: {} }, override: {}, files: firstFiles } },
+  checkouts: { app: { model: { services: {} }, override: {}, files: firstFiles, modes: {} } },
   tag: '1',
 };
 
@@ -41,7 +44,7 @@ export const mergedFile = 'merged.yaml';
 export const notedImage = 'NOTED';
 
 export function isEdit(step: Step): boolean {
-  return /^(?:set|unset|declare|override|move|write|tag|cd|listen) /.test(step);
+  return /^(?:set|unset|declare|override|move|write|tag|cd|listen|chmod|close) /.test(step);
 }
 
 export function checkoutOf({ checkouts, cwd }: Workspace): Checkout {
@@ -60,10 +63,11 @@ export function edited(before: Workspace, step: Step): Workspace {
   if (verb === 'tag') return { ...before, tag: target };
   const cwd = verb === 'cd' ? target : before.cwd;
   const checkout = structuredClone(before.checkouts[cwd] ?? checkoutOf(before));
-  const { model, override, files } = checkout;
+  const { model, override, files, modes } = checkout;
   const path = target.split('.');
   const exists = path[0] in model.services;
   if (verb === 'write') files[target] = value;
+  if (verb === 'chmod') modes[value] = target;
   if (verb === 'declare') setAt(model, path, parse(value));
   if (verb === 'override') setAt(override, path, parse(value));
   if (verb === 'set' && (exists || path.length === 1)) setAt(model.services, path, parse(value));

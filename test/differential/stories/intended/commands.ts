@@ -42,6 +42,12 @@ function isHeldByUncreated(service: string, turn: Turn): boolean {
 /** Where `down`, `start`, `watch` and the other commands beside `up` differ from Docker on purpose. */
 export const ofCommands: readonly Intended[] = [
   {
+    quote: 'the owner and mode of a secret or config',
+    explains: ({ aspect, docker, ours }) =>
+      aspect === 'programs' &&
+      docker.replace(/\/run\/secrets\/token|\/settings| /g, '') === ours.replaceAll(' ', ''),
+  },
+  {
     quote: 'Its named volumes are [kept for a week]',
     explains: ({ aspect }, { step, docker, ours }) =>
       aspect === 'volumes' &&
