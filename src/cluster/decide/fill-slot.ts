@@ -64,8 +64,7 @@ export function fillSlot(
       continue;
     const isRenewed = service.desired === 'running' && !task.isDone && !isCurrent(task, service);
     const busy = !isUnmade(task) && (isAlive(task) || isRenewed) ? dependentsToRestart(context) : [];
-    for (const dependent of busy)
-      if (dependent.desired === 'running') update.dependentsToPause.add(dependent);
+    for (const dependent of busy) update.dependentsToPause.add(dependent);
     if (busy.every((dependent) => dependent.desired !== 'running' && isQuiet(context.view, dependent)))
       changes.push(
         removal(

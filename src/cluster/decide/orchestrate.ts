@@ -133,9 +133,7 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   const slots = slotsOf(context, wanted);
   // The old containers only go once the image of a new one is there.
   if (inTheWay.length > 0 && slots.some(({ successor }) => successor?.status.image !== undefined)) {
-    const pauses = dependentsToRestart(context)
-      .filter((task) => task.desired === 'running')
-      .map((task) => patch<'task'>(task, { desired: 'prepared' }));
+    const pauses = pause(dependentsToRestart(context));
     return { changes: [...pauses, ...inTheWay.map((task) => removal(task, service))], wakeAtMs: null };
   }
   const held = heldBack(context, slots);
@@ -175,13 +173,19 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   for (const task of tasks)
     if (!isWantedSlot(service, task.slot) && !isLeaving(task) && !standsIn(context, task, slots))
       changes.push(removal(task, service, isServing(task) && slots.length > 0));
-  for (const task of dependentsToPause) changes.push(patch<'task'>(task, { desired: 'prepared' }));
+  changes.push(...pause([...dependentsToPause]));
   const more =
     service.desired === 'stopped' ? { changes: stop(context), wakeAtMs: Infinity } : restart(context);
   changes.push(...more.changes);
   if (changes.length === 0) changes.push(...respectDependencies(service, tasks));
   const wakeAtMs = Math.min(step?.wakeAtMs ?? Infinity, more.wakeAtMs);
   return { changes, wakeAtMs: wakeAtMs === Infinity ? null : wakeAtMs };
+}
+
+function pause(dependents: readonly TaskObject[]): Change[] {
+  return dependents
+    .filter((task) => task.desired === 'running')
+    .map((task) => patch<'task'>(task, { desired: 'prepared' }));
 }
 
 /** Keeps the last revision informed about an update that fails, or recovers. */
