@@ -127,14 +127,17 @@ export function hasRun(project: ProjectGraph, { name }: ServiceObject): boolean 
 /**
  * Like `verdictOf`, for a container that only starts again. It waits for the dependencies that start, too. A failed
  * migration or update doesn't hold it back. A former version ignores all failures, because it may not even have these
- * dependencies.
+ * dependencies. So does a container that is restarted without a limit, unless the dependency's node is down.
  */
 export function verdictOfRestart(
   project: ProjectGraph,
   service: ServiceObject,
   restart: Restart,
 ): Verdict {
-  const isIgnored = ({ to, condition }: Edge): boolean => {
+  const policy = restartPolicyOf(service.spec);
+  const keepsTrying = policy.condition !== 'no' && policy.attemptsMax === null;
+  const isIgnored = ({ to, condition }: Edge, { task }: Failed): boolean => {
+    if (keepsTrying && get(project.view, 'node', task?.nodeId ?? '')?.status !== 'down') return true;
     const dependency = project.services.get(to);
     const isUpdated =
       dependency !== undefined && (presentUpdate(dependency)?.endedMs === null || isHalted(dependency));
@@ -145,7 +148,7 @@ export function verdictOfRestart(
     // Only a command starts this dependency again.
     if (tasks.length > 0 && tasks.every((task) => isAtRest(project.view, task))) return holds;
     const verdict = verdictOfEdge(project, edge);
-    return verdict.kind === 'failed' && isIgnored(edge) ? holds : verdict;
+    return verdict.kind === 'failed' && isIgnored(edge, verdict) ? holds : verdict;
   });
   return combined([...missingOwners(project, service), ...ofEdges]);
 }
