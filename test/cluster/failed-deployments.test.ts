@@ -290,3 +290,40 @@ test.for(['service_started', 'service_healthy'] as const)(
     expect(serving(world)).toBe('web');
   },
 );
+
+test.for([
+  ['always', 'service_started', { rejects: true }, true],
+  ['always', 'service_healthy', { rejects: true }, true],
+  ['always', 'service_healthy', { health: 'unhealthy' }, true],
+  ['unless-stopped', 'service_healthy', { health: 'unhealthy' }, true],
+  ['on-failure', 'service_healthy', { health: 'unhealthy' }, true],
+  // It would use up its attempts before the dependency recovers.
+  ['on-failure:3', 'service_healthy', { health: 'unhealthy' }, false],
+] as const)(
+  'a reboot after a new dependency has failed: restart: %s, %s, %o',
+  ([restart, condition, db, isRestarted]) => {
+    const world = worldWith({ db });
+    const web = service({ image: 'web', restart });
+    up(world, { web });
+    const services = {
+      db: service({ image: 'db', restart: 'always', ...check }),
+      web: { ...web, depends_on: dependsOn({ db: condition }) },
+    };
+    expect(up(world, services)).toBe('failed');
+    world.reboot();
+    world.settle();
+    expect(serving(world).includes('web')).toBe(isRestarted);
+  },
+);
+
+test('a deployment ends if a service has passed its port to a dependency that then fails', () => {
+  const world = worldWith({ proxy: { health: 'unhealthy' } });
+  const ports = [{ target: 80, published: '81' }];
+  up(world, { app: service({ image: 'app', ports, ...networks }) });
+  const depends_on = dependsOn({ proxy: 'service_healthy' });
+  const services = {
+    app: service({ image: 'app', depends_on, ...networks }),
+    proxy: service({ image: 'proxy', ports, ...networks, ...check }),
+  };
+  expect(up(world, services)).toBe('failed');
+});

@@ -238,7 +238,12 @@ function blockedUpdate(
   );
   const error = unplaced === undefined ? null : failureOf(view, unplaced, 'started');
   if (unplaced !== undefined && error !== null) return { task: unplaced, error };
-  const task = tasks.find((one) => one.rollout !== undefined && one.desired === 'fetched');
+  // The old container may have made way already, for example for a port that passes.
+  const task = tasks.find(
+    ({ rollout, desired, status }) =>
+      rollout !== undefined &&
+      (desired === 'fetched' || status.error?.code === 'CLUSTER_DEPENDENCY_FAILED'),
+  );
   if (task === undefined) return null;
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   return verdict.kind === 'failed' ? { task, error: dependencyError(verdict) } : null;
