@@ -28,7 +28,8 @@ export function startPipedChild(
   const stderr = new Socket({ fd: err.readFd, readable: true, writable: false });
   const areRead = Promise.all([stdout, stderr].map(closed));
   const ended = child.ended
-    .finally(() => stdin?.destroy())
+    // An input that is complete is passed on whole, because the child's children may still read it.
+    .finally(() => (stdin?.writableEnded === true ? undefined : stdin?.destroy()))
     .then(async (end) => {
       await (graceMs === undefined ? areRead : readOrIdle([stdout, stderr], areRead, graceMs));
       return end;

@@ -26,8 +26,8 @@ export async function up(
 ): Promise<void> {
   const options = parseUpOptions(flags, services, given);
   checkHarmlessConflicts(context, given);
-  // An attached `up` may follow the logs for ever, unless it waits for a service's exit code.
-  if (options.attach?.exitCodeFrom === null) delete context.outlastReader;
+  // An attached `up` may follow the logs for ever, unless it waits for a container to exit.
+  if (options.attach?.stopOn === null) delete context.outlastReader;
   context.outlastReader?.();
   const modes = printModes(context, flags);
   const terminal = shareTerminal(context, modes);

@@ -52,6 +52,17 @@ describe('if the client of `exec` dies', () => {
     expect(await inWeb('cat /whole')).toBe('row\n');
   });
 
+  test('a pipeline gets the rest of an input that has arrived whole', async () => {
+    const talk = 'for line in 1 2 3 4 5 6 7 8 9; do sleep 0.2; echo ready $line; done';
+    const client = exec(`trap '' PIPE; cat | (${talk}; wc -l >/rest); true`);
+    // The pipes hold less than that, so the rest waits in the daemon.
+    client.stdin?.end('row\n'.repeat(60_000));
+    await output(client, 'ready 3');
+    client.kill('SIGKILL');
+    await untilEnded('/rest');
+    expect(await inWeb('cat /rest')).toBe('60000\n');
+  });
+
   test('a command that has got a part of its input is ended, and commits nothing', async () => {
     const client = exec('cat | (read row; echo ready; read more; echo "$row" >/part)');
     client.stdin?.write('row\n');
@@ -89,6 +100,8 @@ describe('if nobody reads the output', () => {
     ['compose up -d --wait sick', 1],
     ['compose up -d well', 0],
     ['compose up --exit-code-from tests tests', 7],
+    ['compose up --abort-on-container-exit tests', 7],
+    ['compose up --abort-on-container-failure tests', 7],
     ['compose build', 1],
     ['build .', 1],
     ['rm missing', 1],
