@@ -15,6 +15,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   release,
   newImage,
   failure,
+  newDependency,
   undo,
   pause,
   turns,
@@ -66,6 +67,18 @@ export function* failure(now: () => Drawing, version: number): Generator<Step> {
   if (chance(random, 50)) yield 'reboot';
   yield* repair(now(), version);
   yield deployment(now());
+}
+
+/** A service that serves gets a new database, whose first version fails. */
+function* newDependency(now: () => Drawing, version: number): Generator<Step> {
+  const { random, kind, workspace } = now();
+  if (kind === 'swarm' || 'db' in checkoutOf(workspace).model.services)
+    return yield* failure(now, version);
+  const name = someService(now());
+  yield `set db {image: ${pick(random, ['crash', 'sick'])}, healthcheck: {}, restart: always}`;
+  yield* [`set ${name}.depends_on {db: {condition: service_healthy}}`, 'compose up -d', 'reboot'];
+  yield* repair(now(), version);
+  yield 'compose up -d';
 }
 
 /** One or two changes, perhaps a removal of what is no longer used, and the way back. */

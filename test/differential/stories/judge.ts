@@ -278,15 +278,18 @@ function undoesOwnUpdate(
 }
 
 /**
- * Whether a difference comes from a version that crashes. Its files can only be seen between two crashes, and only
- * Docker starts it again after a failed update.
+ * Whether a difference comes from a broken version. The files of one that crashes can only be seen between two crashes,
+ * and only Docker starts a broken version again after a failed update.
  */
 function followsCrash({ aspect, service, ours }: Difference, { docker }: Turn): boolean {
-  const isCrashing = containersOf(docker.after, service).some((one) => one.state === 'crashing');
+  const states = containersOf(docker.after, service).map((one) => one.state);
   const hasFailedBefore = isBroken(JSON.stringify(containersOf(docker.before, service)));
+  if (/^(?:data|files)$/.test(aspect)) return states.includes('crashing');
   return (
-    isCrashing &&
-    (/^(?:data|files)$/.test(aspect) || (aspect === 'state' && hasFailedBefore && ours === 'serving'))
+    aspect === 'state' &&
+    hasFailedBefore &&
+    ours === 'serving' &&
+    /crashing|unhealthy/.test(states.join())
   );
 }
 

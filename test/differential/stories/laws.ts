@@ -347,6 +347,14 @@ function isOldOnOpenedData(turn: Turn, { service, variables }: Container): boole
   );
 }
 
+/** Whether another service serves on a port of this one now, so that this one can't go back. */
+function hasPassedPortOn({ before, after }: Outcome, service: string): boolean {
+  const had = containersOf(before, service).flatMap((one) => one.ports);
+  return after.containers.some(
+    (one) => one.service !== service && one.ports.some((port) => had.includes(port)),
+  );
+}
+
 /** It was asked to stop, or its own new version has failed and must not go back (docs/updates.md). */
 function mayStayDown(
   { step, ours }: Turn,
@@ -354,6 +362,7 @@ function mayStayDown(
   { cpuset, deploy, healthcheck, volumes, volumes_from }: any,
 ): boolean {
   if (deploy?.replicas === 0 || /=0|--replicas 0|--no-start/.test(step)) return true;
+  if (hasPassedPortOn(ours, service) && ours.stderr.includes('CLUSTER_PARTLY_DEPLOYED')) return true;
   // A container that can't be started has opened no data, so only `update_config` keeps it.
   if (cpuset !== undefined && deploy?.update_config !== undefined) return true;
   const hasBrokenContainer = ours.after.containers.some(

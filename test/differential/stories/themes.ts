@@ -12,6 +12,7 @@ export type EpisodeName =
   | 'release'
   | 'newImage'
   | 'failure'
+  | 'newDependency'
   | 'undo'
   | 'pause'
   | 'turns'
@@ -81,7 +82,7 @@ const migrations: Theme = {
 };
 const health: Theme = {
   keys: /tests|healthcheck|depends_on|restart$/,
-  episodes: ['failure', 'failure', 'command', 'accident'],
+  episodes: ['failure', 'failure', 'newDependency', 'command', 'accident'],
   edits: ['variable'],
   commands: /run|start|kill|rollback|exit/,
 };

@@ -67,7 +67,9 @@ export function definitionOf({ workspace }: Turn, service: string): any {
 
 /** Whether Docker has failed to start a container, because the one whose network it shares was down at that moment. */
 export function hasMissedNetwork({ stderr }: Outcome): boolean {
-  return /namespace path: lstat|network namespace of a non running container/.test(stderr);
+  return /namespace path: lstat|network namespace of (?:a non running container|container: .* is restarting)/.test(
+    stderr,
+  );
 }
 
 /** The exit code of a command that the player has killed. */

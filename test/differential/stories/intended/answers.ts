@@ -1,3 +1,4 @@
+import type { Difference } from '../differences.ts';
 import type { Outcome } from '../reference.ts';
 import { definitionOf } from '../turn.ts';
 import { checkoutOf } from '../workspace.ts';
@@ -64,7 +65,39 @@ export const ofAnswers: readonly Intended[] = [
     quote: 'The secrets and configs of a stack lack the label',
     explains: ({ ours }, { step }) => ours === '' && /^ask (?:secret|config) ls .* -f label=/.test(step),
   },
+  {
+    quote: 'the named volumes of an application that is still deployed',
+    explains: (one, { step, ours }) =>
+      step.endsWith('dangling=true') &&
+      lacksOnly(one, (name) =>
+        ours.after.containers.some(({ service }) => isOfSameProject(name, service)),
+      ),
+  },
+  {
+    quote: '`down SERVICE` keeps the networks',
+    explains: (one, { step, earlier }) =>
+      step.startsWith('ask network ls') &&
+      earlier.some((former) => /^compose .*down(?: -\S+| local)* (?!local)\w+$/.test(former)) &&
+      lacksOnly({ docker: one.ours, ours: one.docker }, () => true),
+  },
 ];
+
+/** Whether Flotilla's answer is Docker's without some lines, all of which pass the test. */
+function lacksOnly(
+  { docker, ours }: Pick<Difference, 'docker' | 'ours'>,
+  mayLack: (line: string) => boolean,
+): boolean {
+  const [theirs, own] = [docker, ours].map((answer) => new Set(answer.match(/[^ |]+/g)));
+  return (
+    ![docker, ours].includes('an error') &&
+    own.isSubsetOf(theirs) &&
+    theirs.difference(own).values().every(mayLack)
+  );
+}
+
+function isOfSameProject(volume: string, service: string): boolean {
+  return volume === 'shared' || volume.split('_')[0] === service.split('_')[0];
+}
 
 function lacksField({ stderr }: Outcome): boolean {
   return /nil pointer evaluating|map has no entry/.test(stderr);

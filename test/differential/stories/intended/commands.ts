@@ -214,7 +214,7 @@ export const ofCommands: readonly Intended[] = [
     explains: ({ service, aspect }, { ours, earlier }) =>
       ours.stderr.includes('and a new one is created') ||
       // Scaling down then keeps the new container, because it has the lower number.
-      (/^(?:identity|data)$/.test(aspect) && earlier.at(-1) === `rm @${service}`) ||
+      (/^(?:identity|data)$/.test(aspect) && earlier.at(-1)?.replace(' -f', '') === `rm @${service}`) ||
       (aspect === 'state' &&
         earlier.findLast((one) => !isEdit(one)) === `rm -f @${service}` &&
         !earlier.some((one) => one.startsWith('stack '))),
