@@ -291,30 +291,41 @@ test.for(['service_started', 'service_healthy'] as const)(
   },
 );
 
-test.for([
-  ['always', 'service_started', { rejects: true }, true],
-  ['always', 'service_healthy', { rejects: true }, true],
-  ['always', 'service_healthy', { health: 'unhealthy' }, true],
-  ['unless-stopped', 'service_healthy', { health: 'unhealthy' }, true],
-  ['on-failure', 'service_healthy', { health: 'unhealthy' }, true],
-  // It would use up its attempts before the dependency recovers.
-  ['on-failure:3', 'service_healthy', { health: 'unhealthy' }, false],
-] as const)(
-  'a reboot after a new dependency has failed: restart: %s, %s, %o',
-  ([restart, condition, db, isRestarted]) => {
-    const world = worldWith({ db });
-    const web = service({ image: 'web', restart });
-    up(world, { web });
-    const services = {
-      db: service({ image: 'db', restart: 'always', ...check }),
-      web: { ...web, depends_on: dependsOn({ db: condition }) },
-    };
-    expect(up(world, services)).toBe('failed');
+describe('after a reboot', () => {
+  const db = service({ image: 'db', restart: 'always', ...check });
+  const web = service({ image: 'web', restart: 'always' });
+  const withDb = { db, web: { ...web, depends_on: dependsOn({ db: 'service_healthy' }) } };
+  const servingAfterReboot = (world) => {
     world.reboot();
     world.settle();
-    expect(serving(world).includes('web')).toBe(isRestarted);
-  },
-);
+    return serving(world);
+  };
+
+  test('a service starts although a dependency that was added later is unhealthy', () => {
+    const world = worldWith({ db: { health: 'unhealthy' } });
+    up(world, { web });
+    world.tick();
+    expect(up(world, withDb)).toBe('failed');
+    expect([servingAfterReboot(world), servingAfterReboot(world)]).toEqual(['db web', 'db web']);
+  });
+
+  test('a service starts although the container of its dependency is refused', () => {
+    const world = worldWith({ db: { rejects: true } });
+    up(world, { db });
+    up(world, withDb, 'shop', { services: ['web'], noDeps: true });
+    expect(servingAfterReboot(world)).toBe('web');
+  });
+
+  test('a service waits for a database that is unhealthy while it recovers', () => {
+    const world = worldWith({ db: { health: 'healthy' } });
+    up(world, withDb);
+    world.behaviours['db'] = { health: 'unhealthy' };
+    expect(servingAfterReboot(world)).toBe('db');
+    world.behaviours['db'] = { health: 'healthy' };
+    world.settle();
+    expect(serving(world)).toBe('db web');
+  });
+});
 
 test('a deployment ends if a service has passed its port to a dependency that then fails', () => {
   const world = worldWith({ proxy: { health: 'unhealthy' } });

@@ -66,11 +66,10 @@ test.for<[string, (world: World) => unknown]>([
       world.decide((view) => decideRestart(view, { ...web, withDependents: false }));
     },
   ],
-])('`%s` ignores the state of dependencies, and the next reboot waits for them', ([, command]) => {
+])('`%s` ignores the state of dependencies, and the next reboot does not', ([, command]) => {
   const world = withSickDatabase();
   expect(startsOf(world, () => command(world))).toEqual(['shop-web-1 started']);
   expect(judgeGoal(world.view, { ...web, goal: 'started' }).kind).toBe('reached');
-  world.behaviours['db'] = { health: 'starting' };
   expect(startsOf(world, () => world.reboot())).toEqual(['shop-db-1 started']);
 });
 

@@ -17,7 +17,7 @@ import { isHalted } from './update.ts';
 import { dependencyError, verdictOf, verdictOfRestart, type Verdict } from './verdict.ts';
 import { preStartTurns } from './updates/pre-start.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
-import { mayRestartFormer, restartOf } from './updates/restarts.ts';
+import { mayRestartFormer } from './updates/restarts.ts';
 import { filesAwaitedBy } from './locations/placed-files.ts';
 
 /**
@@ -49,11 +49,10 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
     const tasks = verdict.kind === 'failed' ? (project.tasks.get(name) ?? []) : active;
     const crowded = crowdedSlots(tasks);
     const inTurn = preStartTurns(service, tasks);
-    const verdictFor = (task: TaskObject): Verdict => {
-      const restart =
-        service.desired === 'running' && verdict.kind !== 'holds' ? restartOf(service, task) : null;
-      return restart === null ? verdict : verdictOfRestart(project, service, restart);
-    };
+    const verdictFor = (task: TaskObject): Verdict =>
+      service.desired === 'running' && verdict.kind !== 'holds'
+        ? (verdictOfRestart(project, service, task) ?? verdict)
+        : verdict;
     for (const task of tasks.filter(isWaiting))
       changes.push(
         ...passOne({

@@ -11,7 +11,6 @@ import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
 import { awaitsOtherService } from './updates/passing-ports.ts';
-import { restartOf } from './updates/restarts.ts';
 import { dependenciesHold, verdictOfRestart } from './verdict.ts';
 import { followsOwner } from './stacks/gone-owners.ts';
 
@@ -56,9 +55,10 @@ export function slotsOf(context: ServiceContext, wanted: readonly number[]): Fil
     const [successor, ...surplus] = current.sort((a, b) => rank(a) - rank(b));
     const hasFailed = !isSameVersion(versionInSlot(service, slot), service);
     const isFetched = successor?.status.state === 'fetched' && successor.status.desired === 'fetched';
-    const restart = isFree || successor === undefined ? null : restartOf(service, successor);
     const isRestartFree =
-      restart !== null && verdictOfRestart(project, service, restart).kind === 'holds';
+      !isFree &&
+      successor !== undefined &&
+      verdictOfRestart(project, service, successor)?.kind === 'holds';
     return {
       slot,
       tasks,

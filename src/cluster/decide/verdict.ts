@@ -20,7 +20,7 @@ import { hasHealthcheck } from './update-config.ts';
 import { hasFailure, isHalted, isSteady, presentUpdate } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
 import { activeSlots } from './updates/active-slots.ts';
-import type { Restart } from './updates/restarts.ts';
+import { restartOf } from './updates/restarts.ts';
 import { withoutDeferred } from './members/deferred-slots.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
@@ -126,29 +126,34 @@ export function hasRun(project: ProjectGraph, { name }: ServiceObject): boolean 
 
 /**
  * Like `verdictOf`, for a container that only starts again. It waits for the dependencies that start, too. A failed
- * migration or update doesn't hold it back. A former version ignores all failures, because it may not even have these
- * dependencies. So does a container that is restarted without a limit, unless the dependency's node is down.
+ * migration or update doesn't hold it back. Neither does a failed dependency that is newer than the container, which
+ * has served without it. A former version ignores all failures, because it may not even have these dependencies.
+ * null: the container is new, or a command has asked for it.
  */
 export function verdictOfRestart(
   project: ProjectGraph,
   service: ServiceObject,
-  restart: Restart,
-): Verdict {
-  const policy = restartPolicyOf(service.spec);
-  const keepsTrying = policy.condition !== 'no' && policy.attemptsMax === null;
-  const isIgnored = ({ to, condition }: Edge, { task }: Failed): boolean => {
-    if (keepsTrying && get(project.view, 'node', task?.nodeId ?? '')?.status !== 'down') return true;
+  task: TaskObject,
+): Verdict | null {
+  const restart = restartOf(service, task);
+  if (restart === null) return null;
+  const isIgnored = ({ to, condition }: Edge): boolean => {
     const dependency = project.services.get(to);
     const isUpdated =
       dependency !== undefined && (presentUpdate(dependency)?.endedMs === null || isHalted(dependency));
-    return restart === 'former' || condition === 'service_completed_successfully' || isUpdated;
+    const isNewer = dependency !== undefined && dependency.createdMs > task.createdMs;
+    return (
+      restart === 'former' || condition === 'service_completed_successfully' || isUpdated || isNewer
+    );
   };
+  // Only a command starts such a container again.
+  const staysDown = (one: TaskObject): boolean =>
+    isAtRest(project.view, one) || one.status.state === 'rejected';
   const ofEdges = needsOf(project, service).map((edge) => {
     const tasks = project.tasks.get(edge.to) ?? [];
-    // Only a command starts this dependency again.
-    if (tasks.length > 0 && tasks.every((task) => isAtRest(project.view, task))) return holds;
+    if (tasks.length > 0 && tasks.every(staysDown)) return holds;
     const verdict = verdictOfEdge(project, edge);
-    return verdict.kind === 'failed' && isIgnored(edge, verdict) ? holds : verdict;
+    return verdict.kind === 'failed' && isIgnored(edge) ? holds : verdict;
   });
   return combined([...missingOwners(project, service), ...ofEdges]);
 }

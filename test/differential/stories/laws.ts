@@ -347,11 +347,13 @@ function isOldOnOpenedData(turn: Turn, { service, variables }: Container): boole
   );
 }
 
-/** Whether another service serves on a port of this one now, so that this one can't go back. */
+/** Whether the new container of a service waits, and the old one can't return, because another service has its port. */
 function hasPassedPortOn({ before, after }: Outcome, service: string): boolean {
   const had = containersOf(before, service).flatMap((one) => one.ports);
-  return after.containers.some(
-    (one) => one.service !== service && one.ports.some((port) => had.includes(port)),
+  const isHeir = (one: Container): boolean =>
+    one.service !== service && one.pid !== 0 && one.ports.some((port) => had.includes(port));
+  return (
+    after.containers.some(isHeir) && containersOf(after, service).some((one) => one.state === 'created')
   );
 }
 

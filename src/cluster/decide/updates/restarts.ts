@@ -11,7 +11,7 @@ import { versionOf } from '../versions.ts';
  */
 
 /** `former`: a newer version waits or has failed. `same`: the service still has the version of the task. */
-export type Restart = 'former' | 'same';
+type Restart = 'former' | 'same';
 
 /** Says whether a waiting task only brings back what has served. null: it is new, or a command has asked for it. */
 export function restartOf(service: ServiceObject, task: TaskObject): Restart | null {

@@ -1,6 +1,6 @@
 import type { Difference } from '../differences.ts';
 import type { Outcome } from '../reference.ts';
-import { definitionOf } from '../turn.ts';
+import { definitionOf, verbOf } from '../turn.ts';
 import { checkoutOf } from '../workspace.ts';
 import type { Intended } from './rule.ts';
 
@@ -77,7 +77,9 @@ export const ofAnswers: readonly Intended[] = [
     quote: '`down SERVICE` keeps the networks',
     explains: (one, { step, earlier }) =>
       step.startsWith('ask network ls') &&
-      earlier.some((former) => /^compose .*down(?: -\S+| local)* (?!local)\w+$/.test(former)) &&
+      /down(?: -\S+| local)* (?!local)\w+$/.test(
+        earlier.findLast((former) => verbOf(former) === 'compose down') ?? '',
+      ) &&
       lacksOnly({ docker: one.ours, ours: one.docker }, () => true),
   },
 ];
