@@ -212,8 +212,8 @@ export const ofDeployments: readonly Intended[] = [
     explains: (_, { step, docker, ours, workspace }) =>
       docker.code !== 0 &&
       (ours.stderr.includes('again with another target') ||
-        // `run` is silent about the files of its dependencies.
-        (verbOf(step) === 'compose run' &&
+        // `run` is silent about the files of its dependencies, and a command in the background has no result yet.
+        ((verbOf(step) === 'compose run' || step.endsWith(' &')) &&
           docker.stderr.includes('port is already allocated') &&
           JSON.stringify(checkoutOf(workspace).override).includes(':81')) ||
         (step.includes('--publish-add') && docker.stderr.includes('duplicate published ports'))),
