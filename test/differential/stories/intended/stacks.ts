@@ -83,6 +83,17 @@ export const ofStacks: readonly Intended[] = [
         (earlier.includes(`kill @${service}`) && earlier.join().includes('condition: none'))),
   },
   {
+    quote: '`service scale` starts the stopped containers',
+    explains: ({ aspect, service, ours }, turn) => {
+      const [, count] = new RegExp(`^service scale .*${service}=(\\d)`).exec(turn.step) ?? [];
+      return (
+        aspect === 'state' &&
+        ours.split(' + ').length === Number(count) &&
+        turn.ours.before.containers.some((one) => one.service === service && one.state === 'stopped')
+      );
+    },
+  },
+  {
     quote: '`stack deploy` starts a container again that has failed for good',
     explains: ({ aspect, service, docker }, turn) =>
       aspect === 'state' &&
