@@ -301,19 +301,22 @@ describe('after a reboot', () => {
     return serving(world);
   };
 
-  test('a service starts although a dependency that was added later is unhealthy', () => {
-    const world = worldWith({ db: { health: 'unhealthy' } });
+  test.for([
+    ['is unhealthy', { health: 'unhealthy' }, 'db web'],
+    ['is refused', { rejects: true }, 'web'],
+  ] as const)('a service starts although a newer dependency %s', ([, behaviour, expected]) => {
+    const world = worldWith({ db: behaviour });
     up(world, { web });
     world.tick();
     expect(up(world, withDb)).toBe('failed');
-    expect([servingAfterReboot(world), servingAfterReboot(world)]).toEqual(['db web', 'db web']);
+    expect([servingAfterReboot(world), servingAfterReboot(world)]).toEqual([expected, expected]);
   });
 
-  test('a service starts although the container of its dependency is refused', () => {
+  test('a service waits for an older dependency that is refused, as it is until its disk is mounted', () => {
     const world = worldWith({ db: { rejects: true } });
     up(world, { db });
     up(world, withDb, 'shop', { services: ['web'], noDeps: true });
-    expect(servingAfterReboot(world)).toBe('web');
+    expect([serving(world), servingAfterReboot(world)]).toEqual(['web', '']);
   });
 
   test('a service waits for a database that is unhealthy while it recovers', () => {

@@ -146,12 +146,10 @@ export function verdictOfRestart(
       restart === 'former' || condition === 'service_completed_successfully' || isUpdated || isNewer
     );
   };
-  // Only a command starts such a container again.
-  const staysDown = (one: TaskObject): boolean =>
-    isAtRest(project.view, one) || one.status.state === 'rejected';
   const ofEdges = needsOf(project, service).map((edge) => {
     const tasks = project.tasks.get(edge.to) ?? [];
-    if (tasks.length > 0 && tasks.every(staysDown)) return holds;
+    // Only a command starts this dependency again.
+    if (tasks.length > 0 && tasks.every((one) => isAtRest(project.view, one))) return holds;
     const verdict = verdictOfEdge(project, edge);
     return verdict.kind === 'failed' && isIgnored(edge) ? holds : verdict;
   });
