@@ -46,7 +46,7 @@ function* release(now: () => Drawing, version: number): Generator<Step> {
   else yield* perhapsUnread(now(), deployment(now()));
 }
 
-/** Now and then, the command stands before `| head`. An attached `up` would end at once, with the exit code 0. */
+/** Now and then, nobody reads the command's output, as after `| head`. */
 function perhapsUnread({ random }: Drawing, step: Step): Step[] {
   return chance(random, 10) && !step.includes('--abort-on') ? ['close stdout', step] : [step];
 }

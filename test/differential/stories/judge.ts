@@ -207,7 +207,10 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   );
 }
 
-/** Whether Flotilla has refused a name, a port or a subnet that something else really has. */
+/**
+ * Whether Flotilla has refused the name or port of another container, or the subnet of another project.
+ * The scene has no subnets, so the error is believed.
+ */
 function hasRival({ ours: { before, stderr }, workspace }: Turn): boolean {
   const [, owner] = /CLUSTER_SUBNET_OVERLAP: .* of network ([^_]+)_/.exec(stderr) ?? [];
   if (owner !== undefined) return owner !== projectOf(workspace);
