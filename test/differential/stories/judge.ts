@@ -29,7 +29,11 @@ import {
 } from './turn.ts';
 import { isBroken, needsOf, projectOf } from './workspace.ts';
 
-export type Failure = Finding & { readonly turn: Turn };
+export type Failure = Finding & {
+  readonly turn: Turn;
+  /** The steps before it, with their results. */
+  readonly former: readonly Turn[];
+};
 
 export type Verdict = {
   readonly failures: readonly Failure[];
@@ -77,7 +81,7 @@ export async function judge(
       questions.push(turn);
       if (!isAnswerable(turn, turns)) continue;
       comparedAnswers += 1;
-      failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn })));
+      failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn, former: [...turns] })));
       continue;
     }
     const { turn, findings } = await settled(look, async (one) =>
@@ -93,7 +97,7 @@ export async function judge(
           !followsInterruption(found, one, turns) && !failures.some((known) => isSame(found, known)),
       ),
     );
-    failures.push(...findings.map((one) => ({ ...one, turn })));
+    failures.push(...findings.map((one) => ({ ...one, turn, former: [...turns] })));
     turns.push(turn);
     before = await player.endStep(turn.ours.after, index);
   }

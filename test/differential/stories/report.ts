@@ -1,4 +1,5 @@
 import type { Step } from '../steps.ts';
+import { differencesOf } from './differences.ts';
 import { kindOf, type Failure } from './judge.ts';
 import type { Outcome } from './reference.ts';
 import type { Turn } from './turn.ts';
@@ -6,7 +7,7 @@ import { checkoutOf, filesOf } from './workspace.ts';
 
 /** The findings of one step, with the steps that lead to it. */
 export function failureText(failures: readonly Failure[]): string {
-  const [{ turn }] = failures;
+  const [{ turn, former }] = failures;
   const errorsOf = (name: string, { code, stderr }: Outcome): string[] =>
     code === 0 && stderr === ''
       ? []
@@ -19,9 +20,16 @@ export function failureText(failures: readonly Failure[]): string {
     ...failures.map(
       (one) => `    ${kindOf(one)}${one.service === '' ? '' : ` of ${one.service}`}: ${one.text}`,
     ),
+    ...former.flatMap(partingOf),
     ...errorsOf('Docker', turn.docker),
     ...errorsOf('Flotilla', turn.ours),
   ].join('\n');
+}
+
+/** Where the engines have differed at an earlier step. That often explains a finding. */
+function partingOf(turn: Turn): string[] {
+  const aspects = differencesOf(turn).map(({ aspect, service }) => `${aspect} ${service}`.trim());
+  return aspects.length === 0 ? [] : [`    earlier, "${turn.step}" differed in ${aspects.join(', ')}`];
 }
 
 export function stepsUpTo({ earlier, step }: Turn): Step[] {
