@@ -147,3 +147,12 @@ test('`ps --orphans=false` leaves out a service of an inactive profile, unless i
   expect(await run('compose ps --services --orphans=false')).toBe('web');
   expect(await run('compose ps --services --orphans=false tool')).toBe('tool');
 });
+
+// Source: Docker Compose 2.40.3.
+test('`ps --orphans=false` lists all services if none is active', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ tool: { image, profiles: ['debug'] } });
+  await run('compose --profile debug up -d');
+  expect(await run('compose ps --services --orphans=false')).toBe('tool');
+});

@@ -28,18 +28,14 @@ export async function ps(
   const client = await context.daemon();
   await checkServices(client, project, services);
   const all = filters.has('status') || options['all'] === true;
+  const wanted =
+    services.length === 0 && options['orphans'] === false ? (project.serviceNames ?? []) : services;
   const containers = (await client.call(listContainers, { project: project.name, all }))
     .map((one) => ({ ...one, serviceName: serviceOf(one) }))
-    .filter((one) => services.length === 0 || services.includes(one.serviceName ?? ''))
+    .filter((one) => wanted.length === 0 || wanted.includes(one.serviceName ?? ''))
     .filter((one) => filters.equals('status', one.state))
     // Containers of `compose run` are only listed with `--all` or a status.
     .filter((one) => all || one.labels['com.docker.compose.oneoff'] !== 'True')
-    .filter(
-      (one) =>
-        options['orphans'] !== false ||
-        project.serviceNames === null ||
-        project.serviceNames.includes(one.serviceName ?? ''),
-    )
     .sort((a, b) => compareText(a.name, b.name));
   if (options['quiet'] === true)
     return context.out.write(containers.map((one) => `${one.id}\n`).join(''));
