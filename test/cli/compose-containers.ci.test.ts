@@ -167,6 +167,11 @@ test('compose images lists the image of each container by the name that it was c
   ]);
 });
 
+// Source: Docker Compose 2.40.3.
+test('compose images lists the containers of `run` with their service', async () => {
+  expect((await run('images', 'web')).text).toContain('\nshop-web-run-0123456789ab-1 ');
+});
+
 test('compose images also lists images that only another node has', async () => {
   expect((await run('images', 'far')).text).toMatch(
     /\nshop-far-1 +localhost:5000\/redis +latest +linux\/arm64 +34cd +9MB +About an hour ago\n$/,

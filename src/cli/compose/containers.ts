@@ -5,27 +5,29 @@ import { oneOffLabel } from '../../model/services/compose-labels.ts';
 import type { ApiClient } from '../context.ts';
 import { checkServices, type ProjectName } from './project-name.ts';
 
-/**
- * The containers of services; without names, all that come from the files, also by `run`. Errors: CLI_NO_SUCH_SERVICE.
- */
+/** The containers of a service, without those of `compose run`. Errors: CLI_NO_SUCH_SERVICE. */
 export async function containersOf(
   client: ApiClient,
   project: ProjectName,
-  services: readonly string[],
+  service: string,
 ): Promise<readonly ContainerSummary[]> {
-  await checkServices(client, project, services);
+  await checkServices(client, project, [service]);
   const all = await client.call(listContainers, { project: project.name, all: true });
-  if (services.length > 0) return all.filter((one) => services.includes(one.serviceName ?? ''));
-  return all.filter((one) => project.serviceNames?.includes(sourceOf(one)) !== false);
+  return all.filter((one) => one.serviceName === service);
 }
 
-/** Also those that `compose run` has created from the services. */
+/**
+ * The containers of services, also those of `compose run`. Without names, it takes all services in the files.
+ * Errors: CLI_NO_SUCH_SERVICE.
+ */
 export async function withOneOffs(
   client: ApiClient,
   project: ProjectName,
   services: readonly string[],
 ): Promise<readonly ContainerSummary[]> {
   const all = await client.call(listContainers, { project: project.name, all: true });
+  if (services.length === 0)
+    return all.filter((one) => project.serviceNames?.includes(sourceOf(one)) !== false);
   const isOf = (one: ContainerSummary, service: string): boolean =>
     [one.serviceName, sourceOf(one)].includes(service);
   await checkServices(
@@ -52,7 +54,7 @@ export async function someContainer(
   project: ProjectName,
   choice: Choice,
 ): Promise<ContainerSummary> {
-  return chosenFrom(await containersOf(client, project, [choice.service]), choice)[0];
+  return chosenFrom(await containersOf(client, project, choice.service), choice)[0];
 }
 
 type Choice = { readonly service: string; readonly index: number | null };

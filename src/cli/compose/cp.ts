@@ -22,7 +22,7 @@ export async function cp(
   const all =
     options['all'] === true
       ? await withOneOffs(client, project, [service])
-      : await containersOf(client, project, [service]);
+      : await containersOf(client, project, service);
   const chosen = chosenFrom(all, { service, index });
   const containers = source.container === null ? chosen : chosen.slice(0, 1);
   if (source.path === '-' && containers.length > 1)

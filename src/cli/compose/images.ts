@@ -4,7 +4,7 @@ import type { ImageInfo } from '../../model/container.ts';
 import type { CliContext } from '../context.ts';
 import { imageRows } from '../print/image-rows.ts';
 import { formatTable } from '../print/table.ts';
-import { containersOf } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 import { wordOf } from './options.ts';
@@ -19,7 +19,7 @@ export async function images(
   const format = wordOf('--format', options['format'], ['table', 'json']);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
-  const containers = await containersOf(client, project, services);
+  const containers = await withOneOffs(client, project, services);
   const known = new Map((await client.call(listImages, {})).map((one) => [one.id, one]));
   const used = containers.flatMap((container) => {
     const image = known.get(container.imageId) ?? remoteImageOf(container);

@@ -4,7 +4,7 @@ import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { change } from './change.ts';
-import { containersOf, withOneOffs } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { activeProjectOf } from './project-name.ts';
 import { text } from './options.ts';
@@ -20,10 +20,12 @@ export async function kill(
   const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   const withOrphans = options['removeOrphans'] === true || flags.areOrphansRemoved === true;
-  const all =
-    services.length > 0
-      ? await withOneOffs(client, project, services)
-      : await containersOf(client, withOrphans ? { ...project, serviceNames: null } : project, []);
+  const isForAll = withOrphans && services.length === 0;
+  const all = await withOneOffs(
+    client,
+    isForAll ? { ...project, serviceNames: null } : project,
+    services,
+  );
   const running = all.filter((one) => isUp(one) || one.state === 'restarting');
   if (running.length === 0) return context.err.write('no container to kill\n');
   if (/^(?:SIG)?KILL$|^9$/i.test(signal)) {

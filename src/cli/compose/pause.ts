@@ -2,7 +2,7 @@ import { pauseContainer, unpauseContainer } from '../../api/containers.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
-import { containersOf, isOneOff } from './containers.ts';
+import { isOneOff, withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { activeProjectOf } from './project-name.ts';
 
@@ -15,7 +15,7 @@ export async function setPaused(
 ): Promise<void> {
   const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
-  const affected = (await containersOf(client, project, services)).filter(
+  const affected = (await withOneOffs(client, project, services)).filter(
     (one) => one.state === (isPaused ? 'running' : 'paused') && !isOneOff(one),
   );
   const printer = progressPrinter(context, printModes(context, flags), isPaused ? 'pause' : 'unpause');

@@ -7,7 +7,7 @@ import type { CliContext } from '../context.ts';
 import { confirmAsDocker } from '../prompt.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
-import { containersOf, isOneOff } from './containers.ts';
+import { isOneOff, withOneOffs } from './containers.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 import { activeProjectOf } from './project-name.ts';
 
@@ -21,7 +21,7 @@ export async function rm(
   const modes = printModes(context, flags);
   const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
-  const containers = (await containersOf(client, project, services)).filter((one) => !isOneOff(one));
+  const containers = (await withOneOffs(client, project, services)).filter((one) => !isOneOff(one));
   const [stop, volumes] = [options['stop'] === true, options['volumes'] === true];
   const busy = new Set(stop ? [] : containers.filter(isBusy).map((one) => one.serviceName));
   const whole = containers.filter((one) => !busy.has(one.serviceName));

@@ -1,7 +1,7 @@
 import { isUp } from '../../model/container.ts';
 import type { CliContext } from '../context.ts';
 import { showUsage } from '../show-usage.ts';
-import { containersOf } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 
@@ -17,7 +17,7 @@ export async function stats(
     client,
     context,
     containers: async () => {
-      const all = await containersOf(client, project, service === undefined ? [] : [service]);
+      const all = await withOneOffs(client, project, service === undefined ? [] : [service]);
       return options['all'] === true ? all : all.filter(isUp);
     },
     options,

@@ -3,7 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { isUp } from '../../model/container.ts';
 import type { CliContext } from '../context.ts';
 import { formatTable } from '../print/table.ts';
-import { containersOf } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 
@@ -14,7 +14,7 @@ export async function top(
 ): Promise<void> {
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
-  const running = (await containersOf(client, project, services)).filter(isUp);
+  const running = (await withOneOffs(client, project, services)).filter(isUp);
   const lost: unknown[] = [];
   const results = await Promise.all(
     running.map(async ({ name, serviceName, slot }) => {

@@ -1,7 +1,7 @@
 import { listVolumes } from '../../api/volumes.ts';
 import { volumesText } from '../commands/volume-ls.ts';
 import type { CliContext } from '../context.ts';
-import { containersOf } from './containers.ts';
+import { withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 
@@ -14,7 +14,7 @@ export async function volumes(
 ): Promise<void> {
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
-  const containers = services.length === 0 ? [] : await containersOf(client, project, services);
+  const containers = services.length === 0 ? [] : await withOneOffs(client, project, services);
   const mounted = new Set(containers.flatMap(({ mounts }) => mounts));
   const found = (await client.call(listVolumes, {})).filter(
     ({ name, projectName }) =>

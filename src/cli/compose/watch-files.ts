@@ -97,11 +97,11 @@ export type Watched = {
 async function follow({ context, client, flags }: Watched, work: WatchWork): Promise<void> {
   const project = await projectNameOf(context, flags);
   const running = async (service: string): Promise<readonly { readonly id: string }[]> =>
-    (await containersOf(client, project, [service])).filter((one) => one.state === 'running');
+    (await containersOf(client, project, service)).filter((one) => one.state === 'running');
   for (const [service, files] of work.synced) {
     context.err.write(`Syncing service "${service}" after ${files.length} changes were detected\n`);
     // A container that has crashed needs the corrected files most.
-    for (const one of await containersOf(client, project, [service]))
+    for (const one of await containersOf(client, project, service))
       await sync({ context, client }, one, files);
   }
   if (work.restarted.length > 0) {
