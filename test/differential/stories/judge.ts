@@ -152,6 +152,9 @@ function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
       .flatMap((one) => (one.isTask || one.service.endsWith('/run') ? [] : one.name))
       .join();
   if (namesIn(question.docker) !== namesIn(question.ours)) return false;
+  // Only Docker creates the networks of a deployment that it then refuses.
+  const isRefusal = (one: Turn): boolean => isDeployment(one) && one.docker.code !== 0;
+  if (question.step.startsWith('ask network ls') && former.some(isRefusal)) return false;
   const scenes = [question.docker, question.ours].flatMap(({ before, after }) => [before, after]);
   return (
     [...former, question].every(
