@@ -50,7 +50,9 @@ export function locatedError(error: unknown, { project, locate, reader }: Loaded
   const reasons = error.reasons.map((one): Diagnostic =>
     one.path === undefined ? one : { ...one, ...locate(segmentsOf(one.path, project)) },
   );
-  return new ProjectError({ ...error.toJSON(), reasons }, reader);
+  // The containers of one service often fail for the same reason.
+  const distinct = new Map(reasons.map((one) => [JSON.stringify(one), one]));
+  return new ProjectError({ ...error.toJSON(), reasons: [...distinct.values()] }, reader);
 }
 
 export function withSources(diagnostics: readonly Diagnostic[], reader: Reader): FileDiagnostics {

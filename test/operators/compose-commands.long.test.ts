@@ -156,3 +156,12 @@ test('`ps --orphans=false` lists all services if none is active', async () => {
   await run('compose --profile debug up -d');
   expect(await run('compose ps --services --orphans=false')).toBe('tool');
 });
+
+test('a failure that all replicas share is reported once', async () => {
+  const { attempt, write, release } = await scene();
+  release(1);
+  const depends_on = { db: { condition: 'service_healthy' } };
+  write({ db: { image }, web: { image, depends_on, deploy: { replicas: 3 } } });
+  const printed = await attempt('compose up -d');
+  expect(printed.match(/error CLUSTER_DEPENDENCY_FAILED/g)).toHaveLength(1);
+});
