@@ -302,7 +302,7 @@ function stillServes(turn: Turn): Finding[] {
           // A container stays on the node that has its data.
           (step === 'reboot' || Object.keys(one.data).length === 0) &&
           !isOldOnOpenedData(turn, one) &&
-          !hasLostItsNetwork(turn, service),
+          !withNeeded(turn, service).some((needed) => hasLostItsNetwork(turn, needed)),
       );
     return (
       hasFailed &&
@@ -323,11 +323,21 @@ function stillServes(turn: Turn): Finding[] {
     });
 }
 
-/** Whether a command has scaled away the container whose network this service shares. */
+/** This service and all that it needs. At a reboot, it waits for them (docs/internals/conformance.md). */
+function withNeeded(turn: Turn, service: string): string[] {
+  const all = new Set([service]);
+  for (const one of all)
+    for (const name of needsOf(definitionOf(turn, one))) all.add(service.replace(/_.*/, `_${name}`));
+  return [...all];
+}
+
+/** Whether a command has removed the container whose network this service shares. */
 function hasLostItsNetwork(turn: Turn, service: string): boolean {
   const owner = networkOwnerOf(turn, service);
-  const wasScaledAway = turn.earlier.some((one) => one.includes(`${owner.replace(/.*_/, ' ')}=0`));
-  return owner !== '' && wasScaledAway && containersOf(turn.ours.before, owner).length === 0;
+  const name = owner.replace(/.*_/, '');
+  const removal = new RegExp(` ${name}=0|^compose .*(?:down|rm) (?:.* )?${name}$|^rm .*@${owner}$`);
+  const wasRemoved = turn.earlier.some((one) => removal.test(one));
+  return owner !== '' && wasRemoved && containersOf(turn.ours.before, owner).length === 0;
 }
 
 /** An old version doesn't start again on data that a new one has opened (docs/updates.md). */
