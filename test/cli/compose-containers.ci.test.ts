@@ -47,6 +47,7 @@ const containers = [
   container('half', 2, { state: 'exited', exitCode: 1 }),
   container('pair', 1),
   container('pair', 2, { state: 'exited', labels: { 'com.docker.compose.project': 'shop' } }),
+  container('tool-run-0123456789ab', 1),
   container('far', 1, {
     image: 'localhost:5000/redis',
     imageId: 'sha256:34cd',
@@ -56,6 +57,7 @@ const containers = [
 
 const oneOff = container('web-run-0123456789ab', 1, {
   state: 'exited',
+  mounts: ['spare'],
   labels: { 'com.docker.compose.oneoff': 'True', 'com.docker.compose.service': 'web' },
 });
 
@@ -103,6 +105,8 @@ async function run(
     yield Buffer.from(`${JSON.stringify(answer)}\n`);
   }
   const client = createClient(async ({ method, target, body }) => {
+    if (target.includes('/top'))
+      return { status: 200, body: json({ titles: ['CMD'], processes: [['sleep']] }), switched: refuse };
     if (method === 'GET')
       return {
         status: 200,
@@ -176,6 +180,10 @@ test('compose images also lists images that only another node has', async () => 
   expect((await run('images', 'far')).text).toMatch(
     /\nshop-far-1 +localhost:5000\/redis +latest +linux\/arm64 +34cd +9MB +About an hour ago\n$/,
   );
+});
+
+test('compose top shows a container of `run` under the name of its service', async () => {
+  expect((await run('top', 'tool')).text).toMatch(/^tool +1 +sleep$/m);
 });
 
 test('compose volumes lists those of the application, or of some services', async () => {

@@ -44,7 +44,7 @@ export function isOneOff(one: ContainerSummary): boolean {
 }
 
 /** The service in the file: a container of `compose run` has a service of its own. */
-function sourceOf({ serviceName }: ContainerSummary): string {
+export function sourceOf({ serviceName }: ContainerSummary): string {
   return serviceName?.replace(/-run-[0-9a-f]{12}$/, '') ?? '';
 }
 

@@ -3,7 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { isUp } from '../../model/container.ts';
 import type { CliContext } from '../context.ts';
 import { formatTable } from '../print/table.ts';
-import { withOneOffs } from './containers.ts';
+import { sourceOf, withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 
@@ -17,11 +17,12 @@ export async function top(
   const running = (await withOneOffs(client, project, services)).filter(isUp);
   const lost: unknown[] = [];
   const results = await Promise.all(
-    running.map(async ({ name, serviceName, slot }) => {
+    running.map(async (one) => {
+      const { name, slot } = one;
       try {
         const { titles, processes } = await client.call(listContainerProcesses, { name });
         return [
-          { titles, rows: processes.map((cells) => [serviceName ?? '', String(slot ?? 1), ...cells]) },
+          { titles, rows: processes.map((cells) => [sourceOf(one), String(slot ?? 1), ...cells]) },
         ];
       } catch (error) {
         if (!isAppError(error, 'DAEMON_NODE_UNREACHABLE')) throw error;

@@ -1,7 +1,8 @@
 import { listVolumes } from '../../api/volumes.ts';
+import { isUp } from '../../model/container.ts';
 import { volumesText } from '../commands/volume-ls.ts';
 import type { CliContext } from '../context.ts';
-import { withOneOffs } from './containers.ts';
+import { isOneOff, withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
 
@@ -15,7 +16,9 @@ export async function volumes(
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const containers = services.length === 0 ? [] : await withOneOffs(client, project, services);
-  const mounted = new Set(containers.flatMap(({ mounts }) => mounts));
+  const mounted = new Set(
+    containers.filter((one) => isUp(one) || !isOneOff(one)).flatMap(({ mounts }) => mounts),
+  );
   const found = (await client.call(listVolumes, {})).filter(
     ({ name, projectName }) =>
       projectName === project.name && (services.length === 0 || mounted.has(name)),
