@@ -81,7 +81,7 @@ export async function judge(
       questions.push(turn);
       if (!isAnswerable(turn, turns)) continue;
       comparedAnswers += 1;
-      failures.push(...wrongAnswers(turn).map((one) => ({ ...one, turn, former: [...turns] })));
+      failures.push(...wrongAnswers(turn, turns).map((one) => ({ ...one, turn, former: [...turns] })));
       continue;
     }
     const { turn, findings } = await settled(look, async (one) =>
@@ -152,9 +152,6 @@ function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
       .flatMap((one) => (one.isTask || one.service.endsWith('/run') ? [] : one.name))
       .join();
   if (namesIn(question.docker) !== namesIn(question.ours)) return false;
-  // Only Docker creates the networks of a deployment that it then refuses.
-  const isRefusal = (one: Turn): boolean => isDeployment(one) && one.docker.code !== 0;
-  if (question.step.startsWith('ask network ls') && former.some(isRefusal)) return false;
   const scenes = [question.docker, question.ours].flatMap(({ before, after }) => [before, after]);
   return (
     [...former, question].every(
@@ -167,9 +164,9 @@ function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
   );
 }
 
-function wrongAnswers(turn: Turn): Finding[] {
+function wrongAnswers(turn: Turn, former: readonly Turn[]): Finding[] {
   return answerDifferenceOf(turn).filter(
-    (one) => !ofAnswers.some(({ explains }) => explains(one, turn)),
+    (one) => !ofAnswers.some(({ explains }) => explains(one, turn, former)),
   );
 }
 
@@ -210,7 +207,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
-      !intended.some(({ explains }) => explains(one, turn)),
+      !intended.some(({ explains }) => explains(one, turn, former)),
   );
 }
 

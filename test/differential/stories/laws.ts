@@ -302,7 +302,7 @@ function stillServes(turn: Turn): Finding[] {
           // A container stays on the node that has its data.
           (step === 'reboot' || Object.keys(one.data).length === 0) &&
           !isOldOnOpenedData(turn, one) &&
-          !withNeeded(turn, service).some((needed) => hasLostItsNetwork(turn, needed)),
+          !withAwaited(turn, service).some((needed) => hasLostItsNetwork(turn, needed)),
       );
     return (
       hasFailed &&
@@ -323,11 +323,17 @@ function stillServes(turn: Turn): Finding[] {
     });
 }
 
-/** This service and all that it needs. At a reboot, it waits for them (docs/internals/conformance.md). */
-function withNeeded(turn: Turn, service: string): string[] {
+/** A service, and the running ones that it waits for at a reboot (docs/internals/conformance.md). */
+function withAwaited(turn: Turn, service: string): string[] {
   const all = new Set([service]);
-  for (const one of all)
-    for (const name of needsOf(definitionOf(turn, one))) all.add(service.replace(/_.*/, `_${name}`));
+  for (const one of all) {
+    const definition = definitionOf(turn, one);
+    for (const name of needsOf(definition)) {
+      const needed = service.replace(/_.*/, `_${name}`);
+      const isRequired = definition.depends_on?.[name]?.required !== false;
+      if (isRequired && serves(turn.ours.before, needed)) all.add(needed);
+    }
+  }
   return [...all];
 }
 

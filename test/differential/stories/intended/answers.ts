@@ -1,8 +1,8 @@
 import type { Difference } from '../differences.ts';
 import type { Outcome } from '../reference.ts';
-import { definitionOf, verbOf } from '../turn.ts';
-import { checkoutOf } from '../workspace.ts';
-import type { Intended } from './rule.ts';
+import { definitionOf, isDeployment, servicesIn, type Turn, verbOf } from '../turn.ts';
+import { checkoutOf, projectOf } from '../workspace.ts';
+import { type Intended, isUntouched } from './rule.ts';
 
 /** The questions that Flotilla answers differently on purpose. */
 export const ofAnswers: readonly Intended[] = [
@@ -82,7 +82,28 @@ export const ofAnswers: readonly Intended[] = [
       ) &&
       lacksOnly({ docker: one.ours, ours: one.docker }, () => true),
   },
+  {
+    quote: 'A refused `up` leaves no new network behind.',
+    explains: (one, { step }, former) =>
+      step.startsWith('ask network ls') &&
+      lacksOnly(one, (name) => isLastDeploymentRefused(name.replace(/_.*/, ''), former)),
+  },
 ];
+
+/** Whether both engines have refused to deploy a project since its last successful `up` or `down` of all services. */
+function isLastDeploymentRefused(project: string, former: readonly Turn[]): boolean {
+  const own = former.filter(({ workspace }) => project === 'shared' || projectOf(workspace) === project);
+  const since = own.findLastIndex(
+    ({ step, ours }) =>
+      ours.code === 0 && /^compose (?:--profile tools )?(?:up|down)(?: -\S+)*$/.test(step),
+  );
+  const isRefused = (turn: Turn): boolean =>
+    isDeployment(turn) &&
+    turn.docker.code !== 0 &&
+    turn.ours.stderr.includes('error ') &&
+    servicesIn(turn.ours.after).every((service) => isUntouched(turn.ours, service));
+  return own.slice(since + 1).some(isRefused);
+}
 
 /** Whether Flotilla's answer is Docker's without some lines, all of which pass the test. */
 function lacksOnly(

@@ -180,6 +180,20 @@ export const ofDeployments: readonly Intended[] = [
       /^(?:identity|variables|files)$/.test(aspect),
   },
   {
+    quote: '`create SERVICE` also builds the dependencies of that service.',
+    explains: ({ aspect, service }, turn) => {
+      const [, named] = /^compose .*create (?:.* )?(\w+)$/.exec(turn.step) ?? [];
+      const { build, pull_policy } = definitionOf(turn, service);
+      return (
+        named in checkoutOf(turn.workspace).model.services &&
+        !service.endsWith(`_${named}`) &&
+        build !== undefined &&
+        (turn.step.includes('--build') || pull_policy === 'build') &&
+        /^(?:identity|variables|files)$/.test(aspect)
+      );
+    },
+  },
+  {
     quote: 'it also replaces those that share its network',
     explains: (one, turn) => {
       const { aspect, service } = one;

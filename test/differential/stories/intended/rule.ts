@@ -6,7 +6,7 @@ import { containersOf, type Turn } from '../turn.ts';
 export type Intended = {
   /** Words of the manual that state the difference. A unit test looks for them. */
   readonly quote: string;
-  readonly explains: (one: Difference, turn: Turn) => boolean;
+  readonly explains: (one: Difference, turn: Turn, former: readonly Turn[]) => boolean;
 };
 
 export const hasEdited = ({ earlier }: Turn, pattern: RegExp): boolean =>
