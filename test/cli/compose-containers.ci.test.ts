@@ -105,7 +105,7 @@ async function run(
     yield Buffer.from(`${JSON.stringify(answer)}\n`);
   }
   const client = createClient(async ({ method, target, body }) => {
-    if (target.includes('/top'))
+    if (target.includes('/processes'))
       return { status: 200, body: json({ titles: ['CMD'], processes: [['sleep']] }), switched: refuse };
     if (method === 'GET')
       return {
