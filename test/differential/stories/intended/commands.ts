@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Outcome } from '../reference.ts';
 import type { Container } from '../scene.ts';
 import { containersOf, definitionOf, isDeployment, serves, type Turn, verbOf } from '../turn.ts';
@@ -218,6 +219,20 @@ export const ofCommands: readonly Intended[] = [
       (aspect === 'state' &&
         earlier.findLast((one) => !isEdit(one)) === `rm -f @${service}` &&
         !earlier.some((one) => one.startsWith('stack '))),
+  },
+  {
+    quote: '`restart` follows the `depends_on` that is deployed',
+    explains: ({ aspect, service }, turn, former) => {
+      const deployed = former.findLast(
+        ({ step, ours }) => ours.code === 0 && /^compose (?:--profile tools )?up(?: -\S+)*$/.test(step),
+      );
+      const [then, now] = [deployed ?? turn, turn].map((one) => definitionOf(one, service).depends_on);
+      return (
+        verbOf(turn.step) === 'compose restart' &&
+        /^(?:identity|state)$/.test(aspect) &&
+        !isDeepStrictEqual(then, now)
+      );
+    },
   },
   {
     quote: '`restart SERVICE` also restarts a dependent with `restart: true` whose profile is inactive',
