@@ -67,11 +67,15 @@ export const ofAnswers: readonly Intended[] = [
   },
   {
     quote: 'the named volumes of an application that is still deployed',
-    explains: (one, { step, ours }) =>
-      step.endsWith('dangling=true') &&
-      lacksOnly(one, (name) =>
-        ours.after.containers.some(({ service }) => isOfSameProject(name, service)),
-      ),
+    explains: (one, turn) =>
+      turn.step.endsWith('dangling=true') && lacksOnly(one, (name) => isOfDeployed(name, turn)),
+  },
+  {
+    quote: '`up -V` deletes the anonymous volumes that it replaces',
+    explains: (one, turn) =>
+      turn.step.endsWith('dangling=true') &&
+      turn.earlier.some((step) => step.includes(' -V')) &&
+      lacksOnly(one, (name) => name === 'ID' || isOfDeployed(name, turn)),
   },
   {
     quote: '`down SERVICE` keeps the networks',
@@ -118,8 +122,10 @@ function lacksOnly(
   );
 }
 
-function isOfSameProject(volume: string, service: string): boolean {
-  return volume === 'shared' || volume.split('_')[0] === service.split('_')[0];
+function isOfDeployed(volume: string, { ours }: Turn): boolean {
+  return ours.after.containers.some(
+    ({ service }) => volume === 'shared' || volume.split('_')[0] === service.split('_')[0],
+  );
 }
 
 function lacksField({ stderr }: Outcome): boolean {
