@@ -80,7 +80,10 @@ function containerOf(inspected: any, services: any[]): Container {
   const ofCompose = `${label('compose.project')}_${label('compose.service')}`;
   const pid = State.Status === 'running' || State.Status === 'paused' ? State.Pid : 0;
   const read = (path: string): string => readOfProcess(pid, `root${path}`).trim();
-  const variables: string[] = readOfProcess(pid, 'environ').match(/[^\0]+/g) ?? Config.Env;
+  const state = stateOf(inspected);
+  // While a container starts, its process may still have the variables of the runtime.
+  const environ = /^(?:starting|crashing)$/.test(state) ? '' : readOfProcess(pid, 'environ');
+  const variables: string[] = environ.match(/[^\0]+/g) ?? Config.Env;
   const dirs = pid === 0 ? [] : dataDirs.filter((dir) => existsSync(`/proc/${pid}/root${dir}`));
   const service = services.find((one) => one.Spec.Name === label('swarm.service.name'));
   return {
@@ -89,7 +92,7 @@ function containerOf(inspected: any, services: any[]): Container {
     service: isOneOff ? `${ofCompose}/run` : (label('swarm.service.name') ?? ofCompose),
     isTask: !isOneOff && label('swarm.service.name') !== undefined,
     taskName: label('swarm.task.name'),
-    state: stateOf(inspected),
+    state,
     isUnchecked: State.Status === 'running' && State.Health?.Status === 'starting',
     pid,
     startedAt: State.StartedAt,
