@@ -183,20 +183,31 @@ export class TaskResources {
    */
   async adjust(assigned: AssignedTask): Promise<boolean> {
     const { task, spec } = assigned;
+    if (spec === null) return true;
+    const { isLimited, hasNewFiles } = await this.#refreshLimitsAndFiles(assigned);
+    if (task.attachments.some((one) => one.interfaceName !== undefined))
+      await this.#refreshNames(assigned);
+    await this.#macvlan.connect(assigned, this.#objects);
+    const signal = reloadSignal(spec);
+    if (hasNewFiles && isLimited && signal !== null)
+      await this.#options.engine.containers.kill(task.containerId, signal);
+    return isLimited;
+  }
+
+  /** Gives a container its present limits, secrets and configs. `isLimited`: the kernel has accepted the limits. */
+  async #refreshLimitsAndFiles(
+    assigned: AssignedTask,
+  ): Promise<{ readonly isLimited: boolean; readonly hasNewFiles: boolean }> {
+    const { task, spec } = assigned;
     const { containers } = this.#options.engine;
     const now = containers.spec(task.containerId);
-    if (now === null || spec === null) return true;
+    if (now === null || spec === null) return { isLimited: true, hasNewFiles: false };
     const limits = lowerResources(spec);
     const isLimited =
       isSameJson(limits, now.resources) ||
       (await containers.setResources(task.containerId, limits)) === null;
-    if (task.attachments.some((one) => one.interfaceName !== undefined))
-      await this.#refreshNames(assigned);
-    await this.#macvlan.connect(assigned, this.#objects);
-    const hasChanged = await this.#rewrite(task.containerId, now, lowerFiles(assigned, spec));
-    const signal = reloadSignal(spec);
-    if (hasChanged && isLimited && signal !== null) await containers.kill(task.containerId, signal);
-    return isLimited;
+    const hasNewFiles = await this.#rewrite(task.containerId, now, lowerFiles(assigned, spec));
+    return { isLimited, hasNewFiles };
   }
 
   async #refreshNames(assigned: AssignedTask): Promise<void> {
@@ -223,12 +234,13 @@ export class TaskResources {
 
   /**
    * Before a start: a reboot may have removed the namespace, and the links, names and ports must exist
-   * before the process.
+   * before the process. Limits, secrets and configs may have changed while the container was down.
    */
   async connect(assigned: AssignedTask): Promise<void> {
     // Tasks that are being prepared go first: one run then applies the network for all of them.
     await this.#options.yieldTurn();
     await this.#files.fillForOlderLeader(assigned);
+    await this.#refreshLimitsAndFiles(assigned);
     await this.#refreshNames(assigned);
     const owner = namespaceOwner(assigned, this.#objects);
     if (owner === null) return;

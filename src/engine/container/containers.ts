@@ -311,6 +311,8 @@ export class NodeContainers implements Containers {
         code: 'ENGINE_CONTAINER_SPEC',
         message: `container ${spec.name} has no injected file ${target}`,
       });
+    // A secret that a reboot has removed gets its content from `restoreSecrets`.
+    if (container.missingSecrets.includes(file.target)) return;
     const { layout } = this.#context;
     rewriteInPlace(file.isSecret ? layout.secret(id, index) : layout.file(id, index), content);
     const files = spec.files.map((one, at) => (at === index ? { ...one, content } : one));

@@ -98,3 +98,20 @@ test(
     expect((await world.ok(['why', 'web'])).stdout).toContain('its containers were replaced');
   },
 );
+
+test('a stopped container starts with the new limits and secrets', { timeout: 120_000 }, async () => {
+  const cwd = world.project({ 'compose.yaml': '' });
+  const run = async (limits: string, key: string): Promise<string> => {
+    const command =
+      'cat /run/secrets/key /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes';
+    const job = `{image: busybox, command: [sh, -c, "${command} 2>&-; true"], secrets: [key], x-reload: SIGHUP, ${limits}}`;
+    writeFileSync(
+      join(cwd, 'compose.yaml'),
+      `name: once\nservices: {job: ${job}}\nsecrets: {key: {file: ./key}}`,
+    );
+    writeFileSync(join(cwd, 'key'), `${key}\n`);
+    return (await world.ok(['compose', 'up', '--no-log-prefix'], { cwd })).stdout;
+  };
+  expect(await run('mem_limit: 50m', 'first')).toContain(`first\n${50 * 1024 * 1024}\n`);
+  expect(await run('mem_limit: 80m', 'second')).toContain(`second\n${80 * 1024 * 1024}\n`);
+});
