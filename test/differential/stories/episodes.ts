@@ -23,6 +23,8 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   adoption,
   blueGreen,
   slowBuild,
+  failedRun,
+  cancelledRun,
   move,
   foreground,
   rehearsal,
@@ -191,6 +193,22 @@ function* blueGreen(now: () => Drawing, version: number): Generator<Step> {
 function* slowBuild(now: () => Drawing, version: number): Generator<Step> {
   if (now().kind === 'swarm') return yield* release(now, version);
   yield* ['build slow &', `run --rm ${repository}:1 true`, '^C'];
+}
+
+/** A one-off command that the image lacks, while the service is down. */
+function* failedRun(now: () => Drawing, version: number): Generator<Step> {
+  if (now().kind === 'swarm') return yield* release(now, version);
+  const name = someService(now());
+  yield pick(now().random, ['compose down', `compose rm -fs ${name}`]);
+  yield* [`compose run -T --rm ${name} nosuch`, 'compose up -d'];
+}
+
+/** Ctrl-C for a one-off command that still waits for its dependency. */
+function* cancelledRun(now: () => Drawing, version: number): Generator<Step> {
+  if (now().kind === 'swarm') return yield* release(now, version);
+  yield 'set gate {image: 1, command: [sleep, "3"]}';
+  yield 'set chore {image: 1, depends_on: {gate: {condition: service_completed_successfully}}}';
+  yield* ['interrupt compose run -T chore', 'compose rm -fs gate', 'unset chore', 'unset gate'];
 }
 
 /** Work goes on in a second project, or a second checkout. */

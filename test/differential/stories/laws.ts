@@ -33,6 +33,7 @@ export function violationsOf(turn: Turn): Finding[] {
     ...hasWaitedForHealth(turn),
     ...wasForetold(turn),
     ...stillServes(turn),
+    ...staysCancelled(turn),
   ];
 }
 
@@ -280,6 +281,20 @@ function mismatches(
         value !== undefined && (pid !== 0 || !key.startsWith('/')) && shown[key] !== String(value),
     )
     .map(([key, value]) => `${key} is ${shown[key] ?? 'missing'} instead of ${value}`);
+}
+
+/** Law 3: a command that was cancelled before its start does not run later. */
+function staysCancelled({ step, ours: { before, after } }: Turn): Finding[] {
+  if (verbOf(step) !== 'interrupt compose run') return [];
+  return after.containers
+    .filter(
+      ({ id, service }) => service.endsWith('/run') && before.containers.every((one) => one.id !== id),
+    )
+    .map(({ service, state }) => ({
+      aspect: 'law 3',
+      service,
+      text: `it was cancelled, and is ${state}`,
+    }));
 }
 
 /** Law 3: after a failure, what served still serves, and can start again. */

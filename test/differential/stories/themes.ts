@@ -20,6 +20,8 @@ export type EpisodeName =
   | 'adoption'
   | 'blueGreen'
   | 'slowBuild'
+  | 'failedRun'
+  | 'cancelledRun'
   | 'move'
   | 'foreground'
   | 'rehearsal'
@@ -52,7 +54,7 @@ const networks: Theme = {
 };
 const volumes: Theme = {
   keys: /volumes$/,
-  episodes: ['release', 'pause', 'command'],
+  episodes: ['release', 'pause', 'command', 'failedRun'],
   edits: ['declaration', 'key', 'renaming', 'removal'],
   commands: /-v|-V|volume|mount/,
 };
