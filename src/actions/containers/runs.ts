@@ -1,4 +1,4 @@
-import type { Duplex } from 'node:stream';
+import { type Duplex, finished } from 'node:stream';
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { type RunEvent, runContainer, runService } from '../../api/runs.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
@@ -20,6 +20,7 @@ import { credentialsOf } from '../images/image-transfers.ts';
 import { loginsFor } from '../revisions/logins.ts';
 import { ofProject } from '../projects/deploy.ts';
 import { up } from '../projects/deployment/up.ts';
+import { mayHaveRun } from '../../cluster/decide/facts.ts';
 import { nodeOfRun } from '../../cluster/decide/locations/run-node.ts';
 
 export const runActions: readonly Action[] = [
@@ -74,7 +75,9 @@ function serving(run: Run, prepare: (report: Report) => Promise<Deployment>) {
     const report: Report = (event) => void socket.write(encodeJson(frameTypes.event, event));
     if (run.runNodeId !== run.context.nodeId)
       return prepare(report)
-        .then((deployment) => runElsewhere(run, { deployment, report }, { socket, head }))
+        .then((deployment) =>
+          runElsewhere(cancellable(run, deployment, socket), { deployment, report }, { socket, head }),
+        )
         .catch((error: unknown) =>
           endSession(socket.resume(), {
             error: isAppError(error) ? error : { code: 'BASE_INTERNAL', message: String(error) },
@@ -82,17 +85,32 @@ function serving(run: Run, prepare: (report: Report) => Promise<Deployment>) {
         );
     const late = lateSession();
     prepare(report)
-      .then((deployment) => runOne(run, { deployment, late, report }))
+      .then((deployment) => runOne(cancellable(run, deployment, socket), { deployment, late, report }))
       .then(late.end, late.fail);
     await serveSession(late.session, socket, head);
   };
+}
+
+/** Aborts the signal of an attached run if its client leaves before the start, for example after Ctrl-C. */
+function cancellable(run: Run, deployment: Deployment, socket: Duplex): Run {
+  if (!run.isAttached) return run;
+  const left = new AbortController();
+  finished(socket, { writable: false }, () => {
+    if (!hasBegun(run.context, deployment)) left.abort();
+  });
+  return { ...run, signal: AbortSignal.any([run.signal, left.signal]) };
+}
+
+function hasBegun(context: ManagerContext, deployment: Deployment): boolean {
+  const task = taskOfRun(context, deployment);
+  return task !== undefined && mayHaveRun(task);
 }
 
 type Running = { readonly deployment: Deployment; readonly late: LateSession; readonly report: Report };
 
 /**
  * Deploys the container after its dependencies, and returns its exit code if the client is attached. If it
- * can't be created or started, everything is removed again.
+ * can't be created or started, or the client leaves before its start, the container is removed again.
  */
 async function runOne(run: Run, { deployment, late, report }: Running): Promise<number> {
   const { context, signal } = run;
@@ -116,6 +134,12 @@ async function runOne(run: Run, { deployment, late, report }: Running): Promise<
       return 0;
     }
     const exitCode = await Promise.race([ended, deploying.then(() => ended)]);
+    // The client has left before the start.
+    if (containerId === '') {
+      await deploying;
+      if (!hasBegun(context, deployment)) await rollBack(context, deployment);
+      return exitCode;
+    }
     // A short command may end before the surplus containers of its dependencies are gone.
     const isSurplus = ({ id, desired }: TaskObject): boolean => desired === 'removed' && id !== taskId;
     if (context.queries.tasks(deployment.project.name).some(isSurplus)) await deploying;
@@ -146,6 +170,8 @@ async function runElsewhere(
     report({ kind: 'container', id: task?.containerId ?? '', name: nameOf(deployment) });
     if (isAttached && task !== undefined) await attachAndStart(context, run, { task, ...client });
     else endSession(client.socket.resume(), { exitCode: 0 });
+    if (isAttached && run.signal.aborted && !hasBegun(context, deployment))
+      await rollBack(context, deployment);
   } catch (error) {
     run.noteRefusal?.(error);
     await rollBack(context, deployment);
@@ -209,23 +235,27 @@ function reportCreated({ engine }: ManagerContext, name: string, report: Report)
   if (made !== undefined) report({ kind: 'container', id: made.id, name });
 }
 
+/** Removes the container of a run, and its anonymous volumes. Its dependencies and named volumes stay. */
 export async function rollBack(
   { control, queries, lateRemovals }: ManagerContext,
   { project, run }: Deployment,
 ): Promise<void> {
   try {
-    await control.down({
+    await control.remove({
       projectName: project.name,
       services: [run?.service ?? ''],
       stopGraceMs: 0,
+      isStopping: true,
       removeVolumes: true,
-      removeOrphans: false,
-      fileServices: null,
     });
     for (const task of queries.tasks(project.name))
       if (task.serviceName === run?.service) lateRemovals?.add(task);
   } catch (error) {
     // It was rejected before anything was stored.
-    if (!isAppError(error, 'CLUSTER_SERVICE_NOT_FOUND')) throw error;
+    if (
+      !isAppError(error, 'CLUSTER_SERVICE_NOT_FOUND') &&
+      !isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')
+    )
+      throw error;
   }
 }

@@ -1,6 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { untilPrinted } from '../../processes.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
 
@@ -84,4 +86,39 @@ services:
   const waited = await waiting;
   expect([waited.code, waited.stdout.match(/exited with status code 4$/gm)?.length]).toEqual([4, 2]);
   expect((await compose(['wait', 'web'])).code).toBe(4);
+});
+
+test('a run that fails to start leaves the volumes as they were', { timeout: 120_000 }, async () => {
+  const cwd = world.project({
+    'compose.yaml':
+      'name: kept\nservices: {db: {image: busybox, volumes: ["data:/data", /anonymous]}}\nvolumes: {data: {}}',
+  });
+  const run = ['compose', 'run', '--rm', 'db'];
+  const volumes = async (): Promise<string> => (await world.ok(['volume', 'ls', '-q'])).stdout;
+  await world.ok([...run, 'touch', '/data/row'], { cwd });
+  const before = await volumes();
+  expect((await world.run([...run, 'nosuch'], { cwd })).stderr).toContain('ENGINE_COMMAND_NOT_FOUND');
+  await expect.poll(volumes, { timeout: 30_000 }).toBe(before);
+  expect((await world.ok([...run, 'ls', '/data'], { cwd })).stdout).toBe('row\n');
+});
+
+test('Ctrl-C cancels a run that waits for its dependency', { timeout: 120_000 }, async () => {
+  const cwd = world.project({
+    'compose.yaml': `
+name: cancelled
+services:
+  migrate: {image: busybox, volumes: [".:/app"], command: sh -c "until test -e /app/go; do sleep 0.1; done"}
+  web: {image: busybox, volumes: [".:/app"], depends_on: {migrate: {condition: service_completed_successfully}}}
+`,
+  });
+  const client = world.start(['compose', 'run', '--rm', 'web', 'touch', '/app/ran'], { cwd });
+  await untilPrinted(client.stderr, /migrate-1 +Started/);
+  client.kill('SIGINT');
+  expect(await once(client, 'exit')).toEqual([130, null]);
+  const listed = async (): Promise<string> =>
+    (await world.ok(['compose', 'ps', '-a', '--format', '{{.Name}}'], { cwd })).stdout;
+  await expect.poll(listed, { timeout: 30_000 }).toBe('cancelled-migrate-1\n');
+  writeFileSync(join(cwd, 'go'), '');
+  await world.ok(['compose', 'run', '--rm', 'web', 'true'], { cwd });
+  expect(existsSync(join(cwd, 'ran'))).toBe(false);
 });
