@@ -20,6 +20,7 @@ import { checkoutOf, hasBrokenVersion, isBroken, isEdit, needsOf, projectOf } fr
 export function violationsOf(turn: Turn): Finding[] {
   const check = (outcome: Outcome): Finding[] => [
     ...changesOnlyWhatItNames(turn, outcome),
+    ...keepsVolumes(turn, outcome),
     ...hasHappened(turn, outcome),
     ...waitsForDependencies(turn, outcome),
   ];
@@ -100,6 +101,14 @@ function changesOnlyWhatItNames(turn: Turn, { before, after }: Outcome): Finding
     if (how === null || mayChange(turn, one.service)) return [];
     return [{ aspect: 'law 1', service: one.service, text: `it was not named, and is ${how}` }];
   });
+}
+
+/** Law 1: a named volume only goes if the command asks for that. */
+function keepsVolumes({ step }: Turn, { before, after }: Outcome): Finding[] {
+  if (/ down .*-v|^volume (?:rm|prune)/.test(step)) return [];
+  return before.volumes
+    .filter((name) => !after.volumes.includes(name))
+    .map((name) => ({ aspect: 'law 1', service: '', text: `the volume ${name} is gone` }));
 }
 
 /** What has happened to a container that was serving or stopped, or null. */

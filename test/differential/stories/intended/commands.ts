@@ -103,7 +103,7 @@ export const ofCommands: readonly Intended[] = [
         (step === 'compose start' && docker.stderr.includes('has no container to start')) ||
         docker.stderr.includes('replicas can only be used') ||
         docker.stderr.includes("can't be used with dnsrr mode") ||
-        (step.includes('--no-start') && docker.stderr.includes('no service selected')) ||
+        (/--no-start|--scale/.test(step) && docker.stderr.includes('no service selected')) ||
         (step.includes(' scale ') && docker.stderr.includes('No such image')) ||
         (step.includes('--network-rm') && /network \w+ not found/.test(docker.stderr))),
   },
