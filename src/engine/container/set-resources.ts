@@ -23,17 +23,29 @@ const defaults = {
  * the kernel rejects the change, or it would kill processes that use more memory.
  */
 export async function setResources(
-  { layout, runtimes, cgroups, disk, log, machine }: EngineContext,
+  context: EngineContext,
   container: ManagedContainer,
   limits: ContainerResources,
 ): Promise<string | null> {
-  const spec = { ...container.spec, resources: limits };
+  const wanted = resources({ ...container.spec, resources: limits }, [], context.machine);
+  const refusal = container.isLaunched ? await updateCgroup(context, container, wanted) : null;
+  // A process that still waits for its start keeps its former limits, so the caller can try again after the start.
+  if (refusal !== null && !isRunning(container) && container.isLaunched) return refusal;
+  const path = context.layout.spec(container.id);
+  container.spec = { ...container.spec, resources: limits };
+  replaceFileSync(path, encodeSpec(container.spec));
+  context.disk.add([path]);
+  return refusal;
+}
+
+/** Returns null, or why the processes can't get these limits. */
+async function updateCgroup(
+  { layout, runtimes, cgroups, log, machine }: EngineContext,
+  container: ManagedContainer,
+  wanted: OciResources,
+): Promise<string | null> {
   const before = resources(container.spec, [], { ...machine, missingControllers: [] });
-  const wanted = resources(spec, [], machine);
-  container.spec = spec;
-  replaceFileSync(layout.spec(container.id), encodeSpec(spec));
-  disk.add([layout.spec(container.id)]);
-  if (!isRunning(container) || isSameJson(before, wanted)) return null;
+  if (isSameJson(before, wanted)) return null;
   const cgroup = layout.cgroup(container.id);
   const { memory } = groupCounters(cgroupReader(cgroups, cgroup), cgroups.version, Infinity);
   const tooLow = memoryRefusal(memory, wanted.memory?.limit ?? 0);

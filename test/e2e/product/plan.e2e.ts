@@ -115,3 +115,20 @@ test('a stopped container starts with the new limits and secrets', { timeout: 12
   expect(await run('mem_limit: 50m', 'first')).toContain(`first\n${50 * 1024 * 1024}\n`);
   expect(await run('mem_limit: 80m', 'second')).toContain(`second\n${80 * 1024 * 1024}\n`);
 });
+
+test('a container that was only created starts with the new limits', { timeout: 120_000 }, async () => {
+  const cwd = world.project({
+    'compose.yaml': `
+name: created
+services:
+  job:
+    image: busybox
+    command: sh -c "cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>&-; true"
+    mem_limit: \${LIMIT}
+`,
+    '.env': 'LIMIT=50m',
+  });
+  await world.ok(['compose', 'create'], { cwd });
+  writeFileSync(join(cwd, '.env'), 'LIMIT=80m');
+  expect((await world.ok(['compose', 'up'], { cwd })).stdout).toContain(`${80 * 1024 * 1024}\n`);
+});
