@@ -19,6 +19,8 @@ export type StreamSession = {
   readonly outputs?: ReadonlySet<'stdout' | 'stderr'>;
   /** For a container that keeps running after detaching, at a terminal. */
   readonly detachKeys?: DetachKeys;
+  /** Sees the keys of a terminal, for which Ctrl-C is no signal. */
+  readonly onKeys?: (keys: Uint8Array) => void;
   /** Messages before the output. */
   readonly onEvent?: (event: unknown) => void;
 };
@@ -96,6 +98,7 @@ function connectInput(session: StreamSession, isRaw: boolean, detach: () => void
   const restore = isRaw ? rawTerminal(0) : () => undefined;
   let unreadBytes = 0;
   const onData = (chunk: Buffer): void => {
+    if (isRaw) session.onKeys?.(chunk);
     const passed = isRaw && detachKeys !== undefined ? detachKeys.pass(chunk) : chunk;
     if (passed === null) return detach();
     if (passed.length === 0) return;

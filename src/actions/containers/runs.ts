@@ -20,7 +20,6 @@ import { credentialsOf } from '../images/image-transfers.ts';
 import { loginsFor } from '../revisions/logins.ts';
 import { ofProject } from '../projects/deploy.ts';
 import { up } from '../projects/deployment/up.ts';
-import { mayHaveRun } from '../../cluster/decide/facts.ts';
 import { nodeOfRun } from '../../cluster/decide/locations/run-node.ts';
 
 export const runActions: readonly Action[] = [
@@ -75,9 +74,7 @@ function serving(run: Run, prepare: (report: Report) => Promise<Deployment>) {
     const report: Report = (event) => void socket.write(encodeJson(frameTypes.event, event));
     if (run.runNodeId !== run.context.nodeId)
       return prepare(report)
-        .then((deployment) =>
-          runElsewhere(cancellable(run, deployment, socket), { deployment, report }, { socket, head }),
-        )
+        .then((deployment) => runElsewhere(run, { deployment, report }, { socket, head }))
         .catch((error: unknown) =>
           endSession(socket.resume(), {
             error: isAppError(error) ? error : { code: 'BASE_INTERNAL', message: String(error) },
@@ -85,37 +82,27 @@ function serving(run: Run, prepare: (report: Report) => Promise<Deployment>) {
         );
     const late = lateSession();
     prepare(report)
-      .then((deployment) => runOne(cancellable(run, deployment, socket), { deployment, late, report }))
+      .then((deployment) => runOne(run, { deployment, late, report }, socket))
       .then(late.end, late.fail);
     await serveSession(late.session, socket, head);
   };
-}
-
-/** Aborts the signal of an attached run if its client leaves before the start, for example after Ctrl-C. */
-function cancellable(run: Run, deployment: Deployment, socket: Duplex): Run {
-  if (!run.isAttached) return run;
-  const left = new AbortController();
-  finished(socket, { writable: false }, () => {
-    if (!hasBegun(run.context, deployment)) left.abort();
-  });
-  return { ...run, signal: AbortSignal.any([run.signal, left.signal]) };
-}
-
-function hasBegun(context: ManagerContext, deployment: Deployment): boolean {
-  const task = taskOfRun(context, deployment);
-  return task !== undefined && mayHaveRun(task);
 }
 
 type Running = { readonly deployment: Deployment; readonly late: LateSession; readonly report: Report };
 
 /**
  * Deploys the container after its dependencies, and returns its exit code if the client is attached. If it
- * can't be created or started, or the client leaves before its start, the container is removed again.
+ * can't be created or started, or an attached client leaves before its start, the container is removed again.
  */
-async function runOne(run: Run, { deployment, late, report }: Running): Promise<number> {
-  const { context, signal } = run;
+async function runOne(run: Run, { deployment, late, report }: Running, socket: Duplex): Promise<number> {
+  const { context } = run;
   const name = nameOf(deployment);
   let [containerId, taskId] = ['', ''];
+  const left = new AbortController();
+  finished(socket, { writable: false }, () => {
+    if (run.isAttached && containerId === '') left.abort();
+  });
+  const signal = AbortSignal.any([run.signal, left.signal]);
   const { exitCode: ended, stopListening } = attachAtStart(context.engine, {
     matches: (id) => context.engine.containers.get(id)?.name === name,
     onStart: (id, attach) => {
@@ -127,22 +114,22 @@ async function runOne(run: Run, { deployment, late, report }: Running): Promise<
     signal,
   });
   try {
-    const deploying = deploy(run, deployment, report);
+    const deploying = deploy({ ...run, signal }, deployment, report);
     if (!run.isAttached) {
       await deploying;
       if (!run.isStarted) reportCreated(context, name, report);
       return 0;
     }
     const exitCode = await Promise.race([ended, deploying.then(() => ended)]);
-    // The client has left before the start.
-    if (containerId === '') {
-      await deploying;
-      if (!hasBegun(context, deployment)) await rollBack(context, deployment);
-      return exitCode;
-    }
     // A short command may end before the surplus containers of its dependencies are gone.
     const isSurplus = ({ id, desired }: TaskObject): boolean => desired === 'removed' && id !== taskId;
-    if (context.queries.tasks(deployment.project.name).some(isSurplus)) await deploying;
+    if (signal.aborted || context.queries.tasks(deployment.project.name).some(isSurplus))
+      await deploying;
+    if (containerId === '')
+      throw new AppError({
+        code: 'WIRE_LOST',
+        message: 'the client has left before the container started',
+      });
     if (deployment.run?.isAutoRemoved === true)
       await removed(context, deployment, { containerId, taskId, signal });
     return exitCode;
@@ -170,8 +157,6 @@ async function runElsewhere(
     report({ kind: 'container', id: task?.containerId ?? '', name: nameOf(deployment) });
     if (isAttached && task !== undefined) await attachAndStart(context, run, { task, ...client });
     else endSession(client.socket.resume(), { exitCode: 0 });
-    if (isAttached && run.signal.aborted && !hasBegun(context, deployment))
-      await rollBack(context, deployment);
   } catch (error) {
     run.noteRefusal?.(error);
     await rollBack(context, deployment);

@@ -28,7 +28,7 @@ export async function ps(
   const client = await context.daemon();
   await checkServices(client, project, services);
   const all = filters.has('status') || options['all'] === true;
-  // An empty list means all services, as in Docker Compose, even if it comes from inactive profiles.
+  // If all services have inactive profiles, the list is empty and all are shown, as in Docker Compose.
   const wanted =
     services.length === 0 && options['orphans'] === false ? (project.serviceNames ?? []) : services;
   const containers = (await client.call(listContainers, { project: project.name, all }))

@@ -6,7 +6,7 @@ import { type PrintModes, printModes, progressPrinter } from '../print/modes.ts'
 import type { ProgressPrinter } from '../print/progress.ts';
 import { runStreams, type StreamSession } from '../stream-session.ts';
 
-export type RunCall = Omit<StreamSession, 'onEvent'> & {
+export type RunCall = Omit<StreamSession, 'onEvent' | 'onKeys'> & {
   /** Signals to this command are forwarded to the container. */
   readonly isProxying: boolean;
   /** The container is already running: signals are forwarded from the beginning. */
@@ -36,6 +36,9 @@ export async function followRun(call: RunCall): Promise<ExitWith> {
   });
   const streams = runStreams({
     ...call,
+    onKeys: (keys) => {
+      if (!hasStarted && keys.includes(ctrlC)) given.resolve(new ExitWith(130));
+    },
     onEvent: (value) => {
       // NOTE: the daemon sends the messages that src/api/runs.ts declares.
       const event = value as RunEvent;
@@ -62,6 +65,7 @@ export async function followRun(call: RunCall): Promise<ExitWith> {
   }
 }
 
+const ctrlC = 0x03;
 const interruptsMax = 3;
 const proxied = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 

@@ -174,3 +174,26 @@ test('up on a terminal: one Ctrl-C stops the services, and their last output is 
   await at.ended;
   expect(at.screen()).toMatch(/"State":"exited"/);
 });
+
+test(
+  'Ctrl-C on a terminal cancels a run that waits for its dependency',
+  { timeout: 60_000 },
+  async () => {
+    const waiting = world.project({
+      'compose.yaml': `
+name: waiting
+services:
+  migrate: {image: busybox, command: [sleep, infinity], stop_signal: KILL}
+  web: {image: busybox, depends_on: {migrate: {condition: service_completed_successfully}}}
+`,
+    });
+    const at = terminal(`cd ${waiting}; flotilla compose run web; echo "ended with $?"; stty -a`);
+    await at.sees('Started');
+    at.type('\u0003');
+    await at.ended;
+    expect(at.screen()).toMatch(/ended with 130.* icanon /s);
+    const listed = async (): Promise<string> =>
+      (await world.ok(['compose', 'ps', '-a', '--format', '{{.Name}}'], { cwd: waiting })).stdout;
+    await expect.poll(listed, { timeout: 30_000 }).toBe('waiting-migrate-1\n');
+  },
+);
