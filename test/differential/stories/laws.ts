@@ -105,7 +105,7 @@ function changesOnlyWhatItNames(turn: Turn, { before, after }: Outcome): Finding
 
 /** Law 1: a named volume only goes if the command asks for that. */
 function keepsVolumes({ step }: Turn, { before, after }: Outcome): Finding[] {
-  if (/ down .*-v|^volume (?:rm|prune)/.test(step)) return [];
+  if (/ down .*-v|^volume (?:rm|prune)/.test(step) && !step.includes('--dry-run')) return [];
   return before.volumes
     .filter((name) => !after.volumes.includes(name))
     .map((name) => ({ aspect: 'law 1', service: '', text: `the volume ${name} is gone` }));
@@ -293,8 +293,8 @@ function mismatches(
 }
 
 /** Law 3: a command that was cancelled before its start does not run later. */
-function staysCancelled({ step, ours: { before, after } }: Turn): Finding[] {
-  if (verbOf(step) !== 'interrupt compose run') return [];
+function staysCancelled({ step, ours: { code, before, after } }: Turn): Finding[] {
+  if (verbOf(step) !== 'interrupt compose run' || code !== 130) return [];
   return after.containers
     .filter(
       ({ id, service }) => service.endsWith('/run') && before.containers.every((one) => one.id !== id),

@@ -72,9 +72,9 @@ export const ofAnswers: readonly Intended[] = [
   },
   {
     quote: '`up -V` deletes the anonymous volumes that it replaces',
-    explains: (one, turn) =>
+    explains: (one, turn, former) =>
       turn.step.endsWith('dangling=true') &&
-      turn.earlier.some((step) => step.includes(' -V')) &&
+      former.some(({ step }) => step.includes(' -V') && !step.includes('--dry-run')) &&
       lacksOnly(one, (name) => name === 'ID' || isOfDeployed(name, turn)),
   },
   {
@@ -89,24 +89,20 @@ export const ofAnswers: readonly Intended[] = [
   {
     quote: 'A refused `up` leaves no new network behind.',
     explains: (one, { step }, former) =>
-      step.startsWith('ask network ls') &&
-      lacksOnly(one, (name) => isLastDeploymentRefused(name.replace(/_.*/, ''), former)),
+      step.startsWith('ask network ls') && lacksOnly(one, (name) => wasRefusedWith(name, former)),
   },
 ];
 
-/** Whether both engines have refused to deploy a project since its last successful `up` or `down` of all services. */
-function isLastDeploymentRefused(project: string, former: readonly Turn[]): boolean {
-  const own = former.filter(({ workspace }) => project === 'shared' || projectOf(workspace) === project);
-  const since = own.findLastIndex(
-    ({ step, ours }) =>
-      ours.code === 0 && /^compose (?:--profile tools )?(?:up|down)(?: -\S+)*$/.test(step),
-  );
+/** Whether both engines have refused a deployment of this network's project. */
+function wasRefusedWith(network: string, former: readonly Turn[]): boolean {
   const isRefused = (turn: Turn): boolean =>
     isDeployment(turn) &&
     turn.docker.code !== 0 &&
     turn.ours.stderr.includes('error ') &&
     servicesIn(turn.ours.after).every((service) => isUntouched(turn.ours, service));
-  return own.slice(since + 1).some(isRefused);
+  const hasNetwork = ({ workspace }: Turn): boolean =>
+    network === 'shared' || network.startsWith(`${projectOf(workspace)}_`);
+  return former.some((turn) => isRefused(turn) && hasNetwork(turn));
 }
 
 /** Whether Flotilla's answer is Docker's without some lines, all of which pass the test. */

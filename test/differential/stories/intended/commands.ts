@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Outcome } from '../reference.ts';
 import type { Container } from '../scene.ts';
 import { containersOf, definitionOf, isDeployment, serves, type Turn, verbOf } from '../turn.ts';
@@ -223,14 +222,14 @@ export const ofCommands: readonly Intended[] = [
   {
     quote: '`restart` follows the `depends_on` that is deployed',
     explains: ({ aspect, service }, turn, former) => {
-      const deployed = former.findLast(
-        ({ step, ours }) => ours.code === 0 && /^compose (?:--profile tools )?up(?: -\S+)*$/.test(step),
-      );
-      const [then, now] = [deployed ?? turn, turn].map((one) => definitionOf(one, service).depends_on);
+      const [, named = ''] = /^compose .*restart (\w+)$/.exec(turn.step) ?? [];
+      const restartsWithIt = (one: Turn): boolean =>
+        definitionOf(one, service).depends_on?.[named]?.restart === true;
+      const creating = former.findLast((one) => isDeployment(one) && !isUntouched(one.ours, service));
       return (
-        verbOf(turn.step) === 'compose restart' &&
         /^(?:identity|state)$/.test(aspect) &&
-        !isDeepStrictEqual(then, now)
+        creating !== undefined &&
+        restartsWithIt(creating) !== restartsWithIt(turn)
       );
     },
   },

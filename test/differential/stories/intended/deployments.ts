@@ -182,9 +182,10 @@ export const ofDeployments: readonly Intended[] = [
   {
     quote: '`create SERVICE` also builds the dependencies of that service.',
     explains: ({ aspect, service }, turn) => {
-      const [, named] = /^compose .*create (?:.* )?(\w+)$/.exec(turn.step) ?? [];
+      const named = turn.step.replace(/.* /, '');
       const { build, pull_policy } = definitionOf(turn, service);
       return (
+        verbOf(turn.step) === 'compose create' &&
         named in checkoutOf(turn.workspace).model.services &&
         !service.endsWith(`_${named}`) &&
         build !== undefined &&
