@@ -240,7 +240,8 @@ export class TaskResources {
     // Tasks that are being prepared go first: one run then applies the network for all of them.
     await this.#options.yieldTurn();
     await this.#files.fillForOlderLeader(assigned);
-    await this.#refreshLimitsAndFiles(assigned);
+    const container = this.#options.engine.containers.get(assigned.task.containerId);
+    if (container !== null && !isUp(container)) await this.#refreshLimitsAndFiles(assigned);
     await this.#refreshNames(assigned);
     const owner = namespaceOwner(assigned, this.#objects);
     if (owner === null) return;
@@ -252,7 +253,7 @@ export class TaskResources {
     this.#network.retry(owner.task.id);
     // Other nodes need a route to its address before it can connect to containers there. If it has run
     // before, they have one.
-    const hasRun = (this.#options.engine.containers.get(assigned.task.containerId)?.startedMs ?? 0) > 0;
+    const hasRun = (container?.startedMs ?? 0) > 0;
     const announced = hasRun ? null : this.#options.whenAppliedElsewhere(announceMsMax);
     try {
       await this.#network.ready();

@@ -6,6 +6,8 @@ import { liftLimit } from '../../os/cgroup.ts';
 import { groupCounters } from '../../os/isolation/cgroup-counters.ts';
 import { replaceFileSync } from '../../os/sync-files.ts';
 import { run } from '../../os/spawn.ts';
+import { destroyRun } from './clear-run.ts';
+import { writeState } from './exits.ts';
 import type { EngineContext } from './engine-context.ts';
 import { isRunning, type ManagedContainer } from './managed-container.ts';
 import { resources } from './oci-resources.ts';
@@ -27,25 +29,21 @@ export async function setResources(
   container: ManagedContainer,
   limits: ContainerResources,
 ): Promise<string | null> {
-  const wanted = resources({ ...container.spec, resources: limits }, [], context.machine);
-  const refusal = container.isLaunched ? await updateCgroup(context, container, wanted) : null;
-  // A process that still waits for its start keeps its former limits, so the caller can try again after the start.
-  if (refusal !== null && !isRunning(container) && container.isLaunched) return refusal;
-  const path = context.layout.spec(container.id);
-  container.spec = { ...container.spec, resources: limits };
-  replaceFileSync(path, encodeSpec(container.spec));
-  context.disk.add([path]);
-  return refusal;
-}
-
-/** Returns null, or why the processes can't get these limits. */
-async function updateCgroup(
-  { layout, runtimes, cgroups, log, machine }: EngineContext,
-  container: ManagedContainer,
-  wanted: OciResources,
-): Promise<string | null> {
+  const { layout, runtimes, cgroups, disk, log, machine } = context;
+  const spec = { ...container.spec, resources: limits };
   const before = resources(container.spec, [], { ...machine, missingControllers: [] });
-  if (isSameJson(before, wanted)) return null;
+  const wanted = resources(spec, [], machine);
+  container.spec = spec;
+  replaceFileSync(layout.spec(container.id), encodeSpec(spec));
+  disk.add([layout.spec(container.id)]);
+  if (!container.isLaunched || isSameJson(before, wanted)) return null;
+  if (!isRunning(container)) {
+    // Its process waits for the start, and has the former limits. The start makes a new one.
+    container.isLaunched = false;
+    writeState(context, container, { ...container.state, run: null });
+    await destroyRun(context, container.id);
+    return null;
+  }
   const cgroup = layout.cgroup(container.id);
   const { memory } = groupCounters(cgroupReader(cgroups, cgroup), cgroups.version, Infinity);
   const tooLow = memoryRefusal(memory, wanted.memory?.limit ?? 0);
