@@ -21,6 +21,8 @@ export type StreamSession = {
   readonly detachKeys?: DetachKeys;
   /** Sees the keys of a terminal, for which Ctrl-C is no signal. */
   readonly onKeys?: (keys: Uint8Array) => void;
+  /** Detaching waits for this, because leaving before the start cancels a run. */
+  readonly started?: Promise<void>;
   /** Messages before the output. */
   readonly onEvent?: (event: unknown) => void;
 };
@@ -34,7 +36,9 @@ export async function runStreams(session: StreamSession): Promise<ExitWith> {
   const { socket, head } = connection;
   const isRaw = session.isTty && context.stdin.isTTY === true;
   const detached = Promise.withResolvers<ExitWith>();
-  const input = connectInput(session, isRaw, () => detached.resolve(new ExitWith(0)));
+  const input = connectInput(session, isRaw, () =>
+    detached.resolve(Promise.resolve(session.started).then(() => new ExitWith(0))),
+  );
   try {
     const ended = new Promise<ExitWith>((resolve, reject) => {
       let drained: Promise<void> | void;

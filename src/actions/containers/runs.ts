@@ -123,7 +123,7 @@ async function runOne(run: Run, { deployment, late, report }: Running, socket: D
     const exitCode = await Promise.race([ended, deploying.then(() => ended)]);
     // A short command may end before the surplus containers of its dependencies are gone.
     const isSurplus = ({ id, desired }: TaskObject): boolean => desired === 'removed' && id !== taskId;
-    if (signal.aborted || context.queries.tasks(deployment.project.name).some(isSurplus))
+    if (containerId === '' || context.queries.tasks(deployment.project.name).some(isSurplus))
       await deploying;
     if (containerId === '')
       throw new AppError({
@@ -220,18 +220,18 @@ function reportCreated({ engine }: ManagerContext, name: string, report: Report)
   if (made !== undefined) report({ kind: 'container', id: made.id, name });
 }
 
-/** Removes the container of a run, and its anonymous volumes. Its dependencies and named volumes stay. */
-export async function rollBack(
-  { control, queries, lateRemovals }: ManagerContext,
-  { project, run }: Deployment,
-): Promise<void> {
+/** Removes the container of a run. Its anonymous volumes go with it if they are unused, or with `--rm`. */
+export async function rollBack(context: ManagerContext, deployment: Deployment): Promise<void> {
+  const { control, queries, lateRemovals } = context;
+  const { project, run } = deployment;
+  const hasRun = taskOfRun(context, deployment)?.status.startedMs != null;
   try {
     await control.remove({
       projectName: project.name,
       services: [run?.service ?? ''],
       stopGraceMs: 0,
       isStopping: true,
-      removeVolumes: true,
+      removeVolumes: !hasRun || run?.isAutoRemoved === true,
     });
     for (const task of queries.tasks(project.name))
       if (task.serviceName === run?.service) lateRemovals?.add(task);

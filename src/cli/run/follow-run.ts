@@ -6,7 +6,7 @@ import { type PrintModes, printModes, progressPrinter } from '../print/modes.ts'
 import type { ProgressPrinter } from '../print/progress.ts';
 import { runStreams, type StreamSession } from '../stream-session.ts';
 
-export type RunCall = Omit<StreamSession, 'onEvent' | 'onKeys'> & {
+export type RunCall = Omit<StreamSession, 'onEvent' | 'onKeys' | 'started'> & {
   /** Signals to this command are forwarded to the container. */
   readonly isProxying: boolean;
   /** The container is already running: signals are forwarded from the beginning. */
@@ -22,6 +22,8 @@ export async function followRun(call: RunCall): Promise<ExitWith> {
   const { context, connection } = call;
   let printer: ProgressPrinter | null = null;
   let hasStarted = call.isRunning === true;
+  const started = Promise.withResolvers<void>();
+  if (hasStarted) started.resolve();
   const finish = (): void => {
     printer?.finish();
     printer = null;
@@ -36,6 +38,7 @@ export async function followRun(call: RunCall): Promise<ExitWith> {
   });
   const streams = runStreams({
     ...call,
+    started: started.promise,
     onKeys: (keys) => {
       if (!hasStarted && keys.includes(ctrlC)) given.resolve(new ExitWith(130));
     },
@@ -44,6 +47,7 @@ export async function followRun(call: RunCall): Promise<ExitWith> {
       const event = value as RunEvent;
       if (event.kind === 'container') {
         hasStarted = true;
+        started.resolve();
         finish();
         call.onContainer?.(event);
       } else if (call.isShown(event.event)) {

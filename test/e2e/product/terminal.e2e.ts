@@ -197,3 +197,20 @@ services:
     await expect.poll(listed, { timeout: 30_000 }).toBe('waiting-migrate-1\n');
   },
 );
+
+test(
+  'detach keys that are typed before the start leave the container running',
+  { timeout: 60_000 },
+  async () => {
+    const at = terminal(
+      'stty raw; echo ready; sleep 1; flotilla run -it --name early --stop-signal KILL busybox sleep 99',
+    );
+    await at.sees('ready');
+    at.type('\u0010\u0011');
+    expect(await at.ended).toBe(0);
+    const state = async (): Promise<string> =>
+      (await world.ok(['inspect', '-f', '{{.State.Status}}', 'early'])).stdout;
+    await expect.poll(state, { timeout: 30_000 }).toBe('running\n');
+    await world.ok(['rm', '-f', 'early']);
+  },
+);
