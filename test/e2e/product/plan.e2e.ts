@@ -104,11 +104,18 @@ test('a stopped container starts with the new limits and secrets', { timeout: 12
   const run = async (limits: string, key: string): Promise<string> => {
     const command =
       'cat /run/secrets/key /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes';
-    const job = `{image: busybox, command: [sh, -c, "${command} 2>&-; true"], secrets: [key], x-reload: SIGHUP, ${limits}}`;
-    writeFileSync(
-      join(cwd, 'compose.yaml'),
-      `name: once\nservices: {job: ${job}}\nsecrets: {key: {file: ./key}}`,
-    );
+    const text = `
+name: once
+services:
+  job:
+    image: busybox
+    command: [sh, -c, "${command} 2>&-; true"]
+    secrets: [key]
+    x-reload: SIGHUP
+    ${limits}
+secrets: {key: {file: ./key}}
+`;
+    writeFileSync(join(cwd, 'compose.yaml'), text);
     writeFileSync(join(cwd, 'key'), `${key}\n`);
     return (await world.ok(['compose', 'up', '--no-log-prefix'], { cwd })).stdout;
   };
