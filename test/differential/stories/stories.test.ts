@@ -75,13 +75,13 @@ test.for([
   ['reboot', 0, [{ ...web, state: 'stopped' }], ['law 3']],
 ] as const)('the laws judge `%s` with exit code %i, case %$', ([step, code, containers, laws]) => {
   const earlier = ['set db {image: 1}', 'set web {image: 1, environment: {VERSION: 2}}'];
-  const before = { containers: [web] };
+  const before = { containers: [web], volumes: [] };
   const turn: any = {
     step,
     earlier,
     workspace: earlier.reduce(edited, emptyWorkspace),
     docker: { code: 1, before, after: before },
-    ours: { code, before, after: { containers } },
+    ours: { code, before, after: { containers, volumes: [] } },
   };
   expect(violationsOf(turn).map((one) => one.aspect)).toEqual(laws);
 });
@@ -92,13 +92,29 @@ test.for([
   ['service scale app_web=1', []],
 ] as const)('`%s` is judged by the health of its new container when it returns', ([step, texts]) => {
   const earlier = ['set web {image: 1, environment: {VERSION: 2}}'];
-  const [before, after] = [{ containers: [web] }, { containers: [updated] }];
+  const [before, after] = [web, updated].map((one) => ({ containers: [one], volumes: [] }));
   const turn: any = {
     step,
     earlier,
     workspace: earlier.reduce(edited, emptyWorkspace),
     docker: { code: 0, stderr: '', before, after },
     ours: { code: 0, before, after, unchecked: [updated] },
+  };
+  expect(violationsOf(turn).map((one) => one.text)).toEqual(texts);
+});
+
+test.for([
+  ['compose run -T --rm web nosuch', ['the volume app_data is gone']],
+  ['compose down -v', []],
+] as const)('`%s` is judged by the volumes that it removes', ([step, texts]) => {
+  const earlier = ['set web {image: 1}'];
+  const [before, after] = [['app_data'], []].map((volumes) => ({ containers: [], volumes }));
+  const turn: any = {
+    step,
+    earlier,
+    workspace: earlier.reduce(edited, emptyWorkspace),
+    docker: { code: 1, stderr: '', before, after: before },
+    ours: { code: 1, before, after },
   };
   expect(violationsOf(turn).map((one) => one.text)).toEqual(texts);
 });
