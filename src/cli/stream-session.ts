@@ -19,9 +19,9 @@ export type StreamSession = {
   readonly outputs?: ReadonlySet<'stdout' | 'stderr'>;
   /** For a container that keeps running after detaching, at a terminal. */
   readonly detachKeys?: DetachKeys;
-  /** Sees the keys of a terminal, for which Ctrl-C is no signal. */
+  /** Gets the typed keys. In a raw terminal, Ctrl-C arrives as a key, and not as a signal. */
   readonly onKeys?: (keys: Uint8Array) => void;
-  /** Detaching waits for this, because leaving before the start cancels a run. */
+  /** Detaching waits for the container's start, because leaving before the start cancels a run. */
   readonly started?: Promise<void>;
   /** Messages before the output. */
   readonly onEvent?: (event: unknown) => void;

@@ -123,6 +123,7 @@ async function runOne(run: Run, { deployment, late, report }: Running, socket: D
     const exitCode = await Promise.race([ended, deploying.then(() => ended)]);
     // A short command may end before the surplus containers of its dependencies are gone.
     const isSurplus = ({ id, desired }: TaskObject): boolean => desired === 'removed' && id !== taskId;
+    // If the client has left before the start, the deployment has to be stored before it can be removed.
     if (containerId === '' || context.queries.tasks(deployment.project.name).some(isSurplus))
       await deploying;
     if (containerId === '')
@@ -220,7 +221,7 @@ function reportCreated({ engine }: ManagerContext, name: string, report: Report)
   if (made !== undefined) report({ kind: 'container', id: made.id, name });
 }
 
-/** Removes the container of a run. Its anonymous volumes go with it if they are unused, or with `--rm`. */
+/** Removes the container of a run. Its anonymous volumes are removed too if it has never run, or with `--rm`. */
 export async function rollBack(context: ManagerContext, deployment: Deployment): Promise<void> {
   const { control, queries, lateRemovals } = context;
   const { project, run } = deployment;

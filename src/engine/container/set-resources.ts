@@ -38,7 +38,7 @@ export async function setResources(
   disk.add([layout.spec(container.id)]);
   if (!container.isLaunched || isSameJson(before, wanted)) return null;
   if (!isRunning(container)) {
-    // Its process waits for the start, and has the former limits. The start makes a new one.
+    // Ends the process that waits with the former limits. The start then creates a new process.
     container.isLaunched = false;
     writeState(context, container, { ...container.state, run: null });
     await destroyRun(context, container.id);
