@@ -2,10 +2,12 @@ import { type Duplex, finished } from 'node:stream';
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { type RunEvent, runContainer, runService } from '../../api/runs.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import type { Clock } from '../../base/clock.ts';
 import { isUp } from '../../model/container.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { encodeJson, frameTypes } from '../../wire/frames.ts';
+import { sendBeats } from '../../wire/call-beats.ts';
+import { encodeFrame, encodeJson, frameTypes } from '../../wire/frames.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
@@ -95,14 +97,10 @@ type Running = { readonly deployment: Deployment; readonly late: LateSession; re
  * can't be created or started, or an attached client leaves before its start, the container is removed again.
  */
 async function runOne(run: Run, { deployment, late, report }: Running, socket: Duplex): Promise<number> {
-  const { context } = run;
+  const { context, signal } = run;
   const name = nameOf(deployment);
   let [containerId, taskId] = ['', ''];
-  const left = new AbortController();
-  finished(socket, { writable: false }, () => {
-    if (run.isAttached && containerId === '') left.abort();
-  });
-  const signal = AbortSignal.any([run.signal, left.signal]);
+  if (run.isAttached) noticeLeaving(socket, context.clock, () => containerId === '');
   const { exitCode: ended, stopListening } = attachAtStart(context.engine, {
     matches: (id) => context.engine.containers.get(id)?.name === name,
     onStart: (id, attach) => {
@@ -114,7 +112,7 @@ async function runOne(run: Run, { deployment, late, report }: Running, socket: D
     signal,
   });
   try {
-    const deploying = deploy({ ...run, signal }, deployment, report);
+    const deploying = deploy(run, deployment, report);
     if (!run.isAttached) {
       await deploying;
       if (!run.isStarted) reportCreated(context, name, report);
@@ -163,6 +161,18 @@ async function runElsewhere(
     await rollBack(context, deployment);
     throw error;
   }
+}
+
+/**
+ * Sends empty output to a client that has stopped writing, as long as `isWaiting`. It may still be reading. If it
+ * has left, the write fails, which aborts the call.
+ */
+function noticeLeaving(socket: Duplex, clock: Clock, isWaiting: () => boolean): void {
+  finished(socket, { writable: false }, () => {
+    const empty = encodeFrame(frameTypes.stdout, new Uint8Array(0));
+    if (isWaiting() && socket.writable) socket.write(empty);
+    sendBeats(socket, clock, () => (isWaiting() ? empty : null));
+  });
 }
 
 type Ended = {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { untilPrinted } from '../../processes.ts';
@@ -121,4 +122,31 @@ services:
   writeFileSync(join(cwd, 'go'), '');
   await world.ok(['compose', 'run', '--rm', 'web', 'true'], { cwd });
   expect(existsSync(join(cwd, 'ran'))).toBe(false);
+});
+
+test('a client that only closes its writing side gets its run', { timeout: 120_000 }, async () => {
+  const cwd = world.project({
+    'compose.yaml': `
+name: half
+services:
+  migrate: {image: busybox, command: sleep 2}
+  web: {image: busybox, depends_on: {migrate: {condition: service_completed_successfully}}}
+`,
+  });
+  let halfClosed = 0;
+  const relay = createServer((client) => {
+    const daemon = connect(join(world.dir, 'run', 'flotilla.sock'));
+    client.on('error', () => daemon.destroy());
+    client.pipe(daemon).pipe(client);
+    daemon.on('data', (chunk) => {
+      if (!chunk.includes('101 Switching')) return;
+      client.unpipe(daemon).resume();
+      daemon.end();
+      halfClosed++;
+    });
+  }).listen(join(cwd, 'relay.sock'));
+  const env = { FLOTILLA_SOCKET: join(cwd, 'relay.sock') };
+  const ran = await world.run(['compose', 'run', '--rm', 'web', 'echo', 'ran'], { cwd, env });
+  relay.close();
+  expect([ran.code, ran.stdout, halfClosed]).toEqual([0, 'ran\n', 1]);
 });
