@@ -1,4 +1,3 @@
-import { isSameJson } from '../base/record.ts';
 import { isUp } from '../model/container.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
@@ -6,9 +5,7 @@ import type { Log } from '../base/log.ts';
 import { createPacer } from '../base/pacer.ts';
 import { createNetworkLowering } from '../cluster/lower/network.ts';
 import { tasksOnMacvlan } from '../cluster/lower/macvlan.ts';
-import { lowerFiles } from '../cluster/lower/mounts.ts';
 import { newerKeysOf } from '../cluster/lower/newer-keys.ts';
-import { lowerResources } from '../cluster/lower/resources.ts';
 import { reloadSignal } from '../cluster/lower/reload-signal.ts';
 import type { TaskFacts } from '../cluster/lower/task-facts.ts';
 import { isAwaited, isSuccessor } from '../cluster/lower/rotation.ts';
@@ -28,6 +25,7 @@ import { containerSpecOf, isNameFile, namespaceOwner } from './lowering.ts';
 import { MacvlanLinks } from './macvlan-links.ts';
 import { ProjectFiles, type RequestContents } from './project-files.ts';
 import { isPartialError, NodeNetwork } from './network.ts';
+import { refreshLimitsAndFiles, rewriteFiles } from './refresh-container.ts';
 import { SharedImages } from './shared-images.ts';
 import type { Traffic } from './traffic.ts';
 import { routedPortsOf, WarmUps } from './warm-ups.ts';
@@ -184,7 +182,7 @@ export class TaskResources {
   async adjust(assigned: AssignedTask): Promise<boolean> {
     const { task, spec } = assigned;
     if (spec === null) return true;
-    const { isLimited, hasNewFiles } = await this.#refreshLimitsAndFiles(assigned);
+    const { isLimited, hasNewFiles } = await refreshLimitsAndFiles(this.#options.engine, assigned);
     if (task.attachments.some((one) => one.interfaceName !== undefined))
       await this.#refreshNames(assigned);
     await this.#macvlan.connect(assigned, this.#objects);
@@ -194,42 +192,11 @@ export class TaskResources {
     return isLimited;
   }
 
-  /** Gives a container its present limits, secrets and configs. `isLimited`: the kernel has accepted the limits. */
-  async #refreshLimitsAndFiles(
-    assigned: AssignedTask,
-  ): Promise<{ readonly isLimited: boolean; readonly hasNewFiles: boolean }> {
-    const { task, spec } = assigned;
-    const { containers } = this.#options.engine;
-    const now = containers.spec(task.containerId);
-    if (now === null || spec === null) return { isLimited: true, hasNewFiles: false };
-    const limits = lowerResources(spec);
-    const isLimited =
-      isSameJson(limits, now.resources) ||
-      (await containers.setResources(task.containerId, limits)) === null;
-    const hasNewFiles = await this.#rewrite(task.containerId, now, lowerFiles(assigned, spec));
-    return { isLimited, hasNewFiles };
-  }
-
   async #refreshNames(assigned: AssignedTask): Promise<void> {
     const { containerId } = assigned.task;
-    const now = this.#options.engine.containers.spec(containerId);
-    if (now === null || assigned.spec === null) return;
-    await this.#rewrite(containerId, now, this.#specOf(assigned, null).files.filter(isNameFile));
-  }
-
-  /** Returns whether a file was different. */
-  async #rewrite(
-    containerId: string,
-    now: ContainerSpec,
-    wanted: ContainerSpec['files'],
-  ): Promise<boolean> {
-    const stale = wanted.filter((one) => {
-      const file = now.files.find(({ target }) => target === one.target);
-      return file !== undefined && Buffer.compare(file.content, one.content) !== 0;
-    });
-    for (const { target, content } of stale)
-      await this.#options.engine.containers.rewriteFile(containerId, target, content);
-    return stale.length > 0;
+    const { engine } = this.#options;
+    if (engine.containers.spec(containerId) === null || assigned.spec === null) return;
+    await rewriteFiles(engine, containerId, this.#specOf(assigned, null).files.filter(isNameFile));
   }
 
   /**
@@ -241,7 +208,8 @@ export class TaskResources {
     await this.#options.yieldTurn();
     await this.#files.fillForOlderLeader(assigned);
     const container = this.#options.engine.containers.get(assigned.task.containerId);
-    if (container !== null && !isUp(container)) await this.#refreshLimitsAndFiles(assigned);
+    if (container !== null && !isUp(container))
+      await refreshLimitsAndFiles(this.#options.engine, assigned);
     await this.#refreshNames(assigned);
     const owner = namespaceOwner(assigned, this.#objects);
     if (owner === null) return;
