@@ -8,7 +8,7 @@ import { beatMs } from './message-channel.ts';
 export const httpBeats = { beforeHead: 'HTTP/1.1 102 Processing\r\n\r\n', betweenChunks: '0' } as const;
 
 /**
- * Shows a client that asks for it that its call is alive, however slow or quiet it is: see call-watch.ts. A heartbeat
+ * Writes heartbeats, which show a client that its call is alive, however quiet it is: see call-watch.ts. A heartbeat
  * is one of `httpBeats`; on an upgraded connection, it is a frame.
  * In: `next`, which returns the heartbeat that fits at the moment, or null after the call.
  * NOTE: whoever else writes to the socket has to write whole chunks and frames at once.
@@ -17,6 +17,7 @@ export function sendBeats(
   socket: Duplex,
   clock: Pick<Clock, 'after'>,
   next: () => Uint8Array | string | null,
+  everyMs: number = beatMs,
 ): void {
   let cancel = (): void => undefined;
   const stop = (): void => cancel();
@@ -24,10 +25,10 @@ export function sendBeats(
     const bytes = next();
     if (bytes === null || !socket.writable) return void socket.off('close', stop);
     if (socket.writableLength === 0) socket.write(bytes);
-    cancel = clock.after(beatMs, beat, true);
+    cancel = clock.after(everyMs, beat, true);
   };
   socket.once('close', stop);
-  cancel = clock.after(beatMs, beat, true);
+  cancel = clock.after(everyMs, beat, true);
 }
 
 export function wantsBeats({ headers }: IncomingMessage): boolean {

@@ -141,7 +141,7 @@ async function runOne(run: Run, { deployment, late, report }: Running, socket: D
   }
 }
 
-/** The same on another node, which serves the client from the start of the container on. */
+/** Runs the container on another node, which serves the client from its start on. The client can't cancel it. */
 async function runElsewhere(
   run: Run,
   { deployment, report }: Omit<Running, 'late'>,
@@ -163,16 +163,18 @@ async function runElsewhere(
   }
 }
 
+/** Short, because over TCP only the second write to a client that has left fails. */
+const probeMs = 20;
+
 /**
- * Sends empty output to a client that has stopped writing, as long as `isWaiting`. It may still be reading. If it
- * has left, the write fails, which aborts the call.
+ * Aborts the call if its client leaves while `isWaiting`. A client that has stopped writing may still be reading, so
+ * only a failed write shows that it has left. The writes are empty output, which every client understands.
  */
 function noticeLeaving(socket: Duplex, clock: Clock, isWaiting: () => boolean): void {
-  finished(socket, { writable: false }, () => {
-    const empty = encodeFrame(frameTypes.stdout, new Uint8Array(0));
-    if (isWaiting() && socket.writable) socket.write(empty);
-    sendBeats(socket, clock, () => (isWaiting() ? empty : null));
-  });
+  const empty = encodeFrame(frameTypes.stdout, new Uint8Array(0));
+  finished(socket, { writable: false }, () =>
+    sendBeats(socket, clock, () => (isWaiting() ? empty : null), probeMs),
+  );
 }
 
 type Ended = {
