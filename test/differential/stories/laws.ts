@@ -74,8 +74,10 @@ function mayChange(turn: Turn, service: string): boolean {
   const named = namedBy(turn);
   const isOfProject = service.startsWith(`${projectOf(workspace)}_`);
   if (verb.startsWith('stack ') || step === '^C' || isEdit(step)) return isOfProject;
-  // A removed replica gets a successor, which those that share its network have to follow.
-  if (verb === 'rm' && named.includes(networkOwnerOf(turn, service)))
+  // A removed replica gets a successor, which those that share its network or its volumes have to follow.
+  const { network_mode, volumes_from } = definitionOf(turn, service);
+  const owners = needsOf({ network_mode, volumes_from }).map((one) => `${projectOf(workspace)}_${one}`);
+  if (verb === 'rm' && owners.some((one) => named.includes(one)))
     return serves(turn.ours.after, service);
   if (!verb.startsWith('compose ')) return named.includes(service);
   if (named.length === 0 || step.includes('--remove-orphans')) return isOfProject;

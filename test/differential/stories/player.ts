@@ -45,6 +45,8 @@ export class Player {
   readonly #stage: Stage;
   #workspace = emptyWorkspace;
   #background: { readonly child: ChildProcess; readonly ended: Promise<Ran> } | undefined;
+  /** It has failed at its own step, so it watches no edits. */
+  #hasBackgroundFailed = false;
   #listener: Server | undefined;
   #lastOutputMs = 0;
   #notedImage = '';
@@ -82,7 +84,8 @@ export class Player {
     if (step.startsWith('tag ')) this.#stage.registry.moveTag(this.#workspace.tag);
     if (step.startsWith('listen ')) await this.#listen(Number(step.split(' ')[1]));
     this.#writeFiles(this.#workspace.cwd);
-    if (isEdit(step)) return this.#background === undefined ? null : this.#untilSilent();
+    if (isEdit(step))
+      return this.#background === undefined || this.#hasBackgroundFailed ? null : this.#untilSilent();
     if (step === '^C') return this.interrupt();
     if (step.startsWith('type-hint ')) return this.#typeHint();
     if (step === 'reboot' || step === 'restart-daemon') {
@@ -112,6 +115,7 @@ export class Player {
       return { ...resultOf(await ended), answer: answerIn(step, (await ended).stdout) };
     if (!/^interrupt | &$/.test(step)) return resultOf(await ended);
     this.#background = { child, ended };
+    this.#hasBackgroundFailed = false;
     for (const stream of [child.stdout, child.stderr])
       stream?.on('data', () => (this.#lastOutputMs = performance.now()));
     let isWatching = false;
@@ -121,7 +125,9 @@ export class Player {
     while (step.includes('watch') && !isWatching && isRunning(child)) await pauseSince(beganMs);
     if (step.endsWith(' &')) {
       await this.#untilSilent();
-      return isRunning(child) ? nothing : resultOf(await ended);
+      if (isRunning(child)) return nothing;
+      this.#hasBackgroundFailed = (await ended).code !== 0;
+      return resultOf(await ended);
     }
     const idsOf = ({ containers }: Scene): string => containers.map((one) => one.id).join();
     while (isRunning(child) && idsOf(await this.look()) === idsOf(before)) await setTimeout(80);

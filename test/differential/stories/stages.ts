@@ -92,7 +92,9 @@ export async function flotillaStage(
   );
   const api = dockerClient(dockerSocketOf(world), clientOptions);
   if (kind === 'swarm') await world.ok(['swarm', 'init', '--advertise-addr', '127.0.0.1']);
-  const pathOf = (dir: string): string => join(world.dir, 'projects', dir);
+  // Each story has its own directories, because the daemon remembers since when a path has had a service's data.
+  let stories = 0;
+  const pathOf = (dir: string): string => join(world.dir, 'projects', String(stories), dir);
   const wake = (): Promise<unknown> => world.ok(['ps']);
   const stage: Stage = {
     api,
@@ -123,6 +125,7 @@ export async function flotillaStage(
       await removeAll(api, kind);
       const kept = (await world.ok(['volume', 'ls', '--kept', '-q'])).stdout.match(/.+/g);
       if (kept !== null) await world.ok(['volume', 'rm', ...kept]);
+      stories += 1;
     },
   };
   return stage;
