@@ -196,16 +196,13 @@ export const ofDeployments: readonly Intended[] = [
   },
   {
     quote: 'it also replaces those that share its network',
-    explains: (one, turn) => {
+    explains: (one, turn, former) => {
       const { aspect, service } = one;
-      // An orphan still has the definition that the file now has under another name.
-      const moved = turn.earlier.findLast((step) =>
-        step.startsWith(`move ${service.replace(/.*_/, '')} `),
-      );
-      const { network_mode, volumes_from } = {
-        ...definitionOf(turn, moved?.split(' ')[2] ?? ''),
-        ...definitionOf(turn, service),
-      };
+      // An orphan still has the definition that the file had last.
+      const { network_mode, volumes_from } =
+        [...former, turn]
+          .map((each) => definitionOf(each, service))
+          .findLast((definition) => Object.keys(definition).length > 0) ?? {};
       const isRenewed = (owner: string): boolean =>
         !isUntouched(turn.ours, service.replace(/_.*/, `_${owner}`));
       // A new container lacks the files that `watch` has copied into the former one, and has its owner's host name.
