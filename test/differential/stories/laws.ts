@@ -65,6 +65,17 @@ function networkOwnerOf(turn: Turn, service: string): string {
   return name === undefined ? '' : `${projectOf(turn.workspace)}_${name}`;
 }
 
+/** Whether a service serves again after a container was replaced whose network or volumes it shares. */
+function followsOwner(turn: Turn, service: string): boolean {
+  const { before, after } = turn.ours;
+  const { network_mode, volumes_from } = definitionOf(turn, service);
+  const isReplaced = (owner: string): boolean =>
+    containersOf(before, service.replace(/_.*/, `_${owner}`)).some((one) =>
+      after.containers.every(({ id }) => id !== one.id),
+    );
+  return serves(after, service) && needsOf({ network_mode, volumes_from }).some(isReplaced);
+}
+
 function mayChange(turn: Turn, service: string): boolean {
   const { step, workspace } = turn;
   const verb = verbOf(step).replace('interrupt ', '');
@@ -74,11 +85,7 @@ function mayChange(turn: Turn, service: string): boolean {
   const named = namedBy(turn);
   const isOfProject = service.startsWith(`${projectOf(workspace)}_`);
   if (verb.startsWith('stack ') || step === '^C' || isEdit(step)) return isOfProject;
-  // A removed replica gets a successor, which those that share its network or its volumes have to follow.
-  const { network_mode, volumes_from } = definitionOf(turn, service);
-  const owners = needsOf({ network_mode, volumes_from }).map((one) => `${projectOf(workspace)}_${one}`);
-  if (verb === 'rm' && owners.some((one) => named.includes(one)))
-    return serves(turn.ours.after, service);
+  if (followsOwner(turn, service)) return true;
   if (!verb.startsWith('compose ')) return named.includes(service);
   if (named.length === 0 || step.includes('--remove-orphans')) return isOfProject;
   if (verb === 'compose down' && named.includes(service.replace('/run', ''))) return true;
