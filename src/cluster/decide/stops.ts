@@ -132,7 +132,7 @@ export function removal(task: TaskObject, service: ServiceObject, isDraining = f
     stopGraceMs: service.stopGraceMs ?? (task.desired === 'running' ? null : task.stopGraceMs),
     // `up --renew-anon-volumes` only concerns the containers that it replaces.
     removeVolumes: service.removeVolumes && (service.desired === 'removed' || !isCurrent(task, service)),
-    ...(service.desired === 'removed' ? {} : endOf(task)),
+    ...(service.desired === 'removed' ? {} : endOf(task, service.update?.state === 'rollback_started')),
     ...(isDraining ? { isDraining } : {}),
     ...(task.desired === 'fetched' ? { isWithdrawn: true } : {}),
   });

@@ -14,8 +14,11 @@ const formerMax = { usual: 4, many: 1 };
 const replicasMany = 100;
 const errorLengthMax = 200;
 
-/** How a task ended before it is removed. The report of its removal replaces its status. */
-export function endOf(task: TaskObject): Pick<TaskObject, 'end'> {
+/**
+ * How a task ended before it is removed. The report of its removal replaces its status.
+ * `isRolledBack`: it is removed because its update has failed.
+ */
+export function endOf(task: TaskObject, isRolledBack = false): Pick<TaskObject, 'end'> {
   const { state, exitCode, error, health, finishedMs, restarts } = task.status;
   const endedMs = finishedMs ?? task.updatedMs;
   if (state === 'rejected')
@@ -24,9 +27,9 @@ export function endOf(task: TaskObject): Pick<TaskObject, 'end'> {
   const hasExited = state === 'restarting' || (state === 'exited' && task.desired === 'running');
   if (hasExited && exitCode !== null && exitCode !== 0)
     return { end: { state: 'failed', endedMs, exitCode } };
-  if (state !== 'running') return {};
+  if (state !== 'running' && state !== 'starting') return {};
   if (health === 'unhealthy') return { end: { state: 'failed', endedMs, error: 'unhealthy container' } };
-  const keepsExiting = restarts > 0 && task.rollout?.readyMs === null;
+  const keepsExiting = restarts > 0 && (isRolledBack || task.rollout?.readyMs === null);
   return keepsExiting ? { end: { state: 'failed', endedMs, error: 'keeps exiting' } } : {};
 }
 

@@ -141,6 +141,20 @@ test('`service update` fails for a version that crashes after a second', async (
   expect([code, stderr]).toEqual([1, expect.stringContaining('keeps exiting (3)')]);
 }, 90_000);
 
+test('`service ps` shows why a version that kept exiting was rolled back', async () => {
+  const file = (command: string) => `services:
+  web: {image: busybox, command: '${command}', stop_signal: SIGKILL, deploy: {update_config: {failure_action: rollback}}}`;
+  const app = checkout('exiting', {
+    'good.yaml': file('sleep 1d'),
+    'bad.yaml': file('sh -c "sleep 1; exit 3"'),
+  });
+  await app.ok('stack deploy --detach=false -c good.yaml exiting');
+  expect((await app.run('stack deploy --detach=false -c bad.yaml exiting')).code).toBe(1);
+  const tasks = async () => (await world.ok(['service', 'ps', '--no-trunc', 'exiting_web'])).stdout;
+  await expect.poll(tasks, { timeout: 20_000 }).toMatch(/Failed.*(?:keeps exiting|exit \(3\))/);
+  await app.ok('stack rm exiting');
+}, 90_000);
+
 test('a killed container of a stack returns with its version after a failed migration', async () => {
   const file = (command: string) => `services:
   migrate: {image: busybox, command: '${command}', deploy: {restart_policy: {condition: none}}}
