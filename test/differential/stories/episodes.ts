@@ -25,6 +25,7 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   slowBuild,
   failedRun,
   cancelledRun,
+  reservations,
   move,
   foreground,
   rehearsal,
@@ -209,6 +210,20 @@ function* cancelledRun(now: () => Drawing, version: number): Generator<Step> {
   yield 'set gate {image: 1, command: [sleep, "3"]}';
   yield 'set chore {image: 1, depends_on: {gate: {condition: service_completed_successfully}}}';
   yield* ['interrupt compose run -T chore', 'compose rm -fs gate', 'unset chore', 'unset gate'];
+}
+
+/** An update of two services whose reservations fill most of a machine with two cores. */
+function* reservations(now: () => Drawing, version: number): Generator<Step> {
+  const { kind, workspace } = now();
+  const names = ['left', 'right'];
+  const deploying =
+    kind === 'swarm'
+      ? `stack deploy -c compose.yaml --prune --detach=false ${projectOf(workspace)}`
+      : 'compose up -d --remove-orphans';
+  const reserving = '{image: 1, healthcheck: {}, deploy: {resources: {reservations: {cpus: "0.75"}}}}';
+  yield* [...names.map((name) => `set ${name} ${reserving}`), deploying];
+  yield* [...names.map((name) => `set ${name}.environment.VERSION ${version}`), deploying];
+  yield* [...names.map((name) => `unset ${name}`), deploying];
 }
 
 /** Work goes on in a second project, or a second checkout. */

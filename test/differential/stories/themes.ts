@@ -22,6 +22,7 @@ export type EpisodeName =
   | 'slowBuild'
   | 'failedRun'
   | 'cancelledRun'
+  | 'reservations'
   | 'move'
   | 'foreground'
   | 'rehearsal'
