@@ -104,3 +104,35 @@ test('services with a common network are not restricted on a cluster with one no
   world.up(deployment({ web: service({ scale: 2 }), db: service() }));
   expect(Object.values(places(world))).toEqual([node.nodeId, node.nodeId, node.nodeId]);
 });
+
+describe('an update on a node that reservations nearly fill', () => {
+  const reserving = (image: string, replicas: number, cpus: number): Service =>
+    service({ image, deploy: { replicas, placement: {}, resources: { reservations: { cpus } } } });
+  const refusalsOf = (before: Record<string, Service>, after: Record<string, Service>): string[] => {
+    const world = new World();
+    world.up(deployment(before));
+    world.settle();
+    world.behaviours['new'] = { health: 'starting' };
+    world.up(deployment(after));
+    const atOnce = refusals(world);
+    world.settle();
+    return [...atOnce, ...refusals(world)];
+  };
+
+  test('has room for the successors of all replicas', () =>
+    expect(refusalsOf({ web: reserving('old', 2, 1.5) }, { web: reserving('new', 2, 2) })).toEqual([]));
+
+  test('has room for the successors of all services, also of one without a reservation', () => {
+    const all = (image: string) => ({
+      api: reserving(image, 1, 3),
+      db: service({ image }),
+      web: reserving(image, 1, 1),
+    });
+    expect(refusalsOf(all('old'), all('new'))).toEqual([]);
+  });
+
+  test('has no room for more than the node has', () =>
+    expect(
+      refusalsOf({ web: reserving('old', 2, 1.5) }, { web: reserving('new', 2, 2.5) })[1],
+    ).toContain('2.5 cpus are reserved for it and 1.5 are left'));
+});

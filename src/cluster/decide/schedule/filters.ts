@@ -57,9 +57,9 @@ export const filters: readonly Filter[] = [
   {
     name: 'resources',
     refusal: (demand, { free }) => {
-      if (demand.nanoCpus > free.nanoCpus)
+      if (demand.nanoCpus > Math.max(0, free.nanoCpus))
         return `${demand.nanoCpus / 1e9} cpus are reserved for it and ${free.nanoCpus / 1e9} are left`;
-      return demand.memoryBytes > free.memoryBytes
+      return demand.memoryBytes > Math.max(0, free.memoryBytes)
         ? `${demand.memoryBytes} bytes of memory are reserved for it and ${free.memoryBytes} are left`
         : null;
     },

@@ -1,7 +1,8 @@
 import type { NodeObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
-import { type NodeUse, useOf } from '../../state/node-use.ts';
+import type { NodeUse } from '../../state/node-use.ts';
 import type { PortBook } from '../port-book.ts';
+import { plus, useOfSlot } from './slot-use.ts';
 import type { Candidate } from './types.ts';
 
 type NodeLoadOptions = {
@@ -57,8 +58,9 @@ export class NodeLoad {
     return this.#ownCount;
   }
 
-  add(task: TaskObject): void {
-    this.#use = plus(this.#use, useOf(task), 1);
+  /** Counts another task of the service. `growth`: what its slot now uses more. */
+  add(growth: NodeUse): void {
+    this.#use = plus(this.#use, growth, 1);
     this.#ownCount += 1;
   }
 
@@ -68,7 +70,7 @@ export class NodeLoad {
     serviceId: string,
     ports: readonly TaskPort[],
   ): Candidate {
-    const free = predecessors.reduce((sum, task) => plus(sum, useOf(task), -1), this.#use);
+    const free = plus(this.#use, useOfSlot(predecessors), -1);
     return {
       node: this.node,
       free: this.#freeBeside(free),
@@ -108,14 +110,6 @@ export class NodeLoad {
     this.#used = { ports, holders };
     return holders;
   }
-}
-
-export function plus(a: NodeUse, b: NodeUse, factor: 1 | -1): NodeUse {
-  return {
-    tasks: a.tasks + factor * b.tasks,
-    nanoCpus: a.nanoCpus + factor * b.nanoCpus,
-    memoryBytes: a.memoryBytes + factor * b.memoryBytes,
-  };
 }
 
 export function portText(port: Pick<TaskPort, 'hostIp' | 'hostPort' | 'protocol'>): string {

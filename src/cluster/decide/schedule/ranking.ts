@@ -8,6 +8,7 @@ import type { PortBook } from '../port-book.ts';
 import { refusalOf } from './filters.ts';
 import { NodeLoad } from './node-load.ts';
 import { byLoad } from './pick.ts';
+import { plus, useOfSlot } from './slot-use.ts';
 import type { Candidate, Demand } from './types.ts';
 
 /** A node, and what its tasks use, including those that have been placed on it in this pass. */
@@ -101,12 +102,16 @@ export class Ranking {
     return [...named, ...best].map((load) => this.#candidate(load, slot));
   }
 
-  /** A task got a node. */
+  /** Counts a task that has got a node, also in the `use` of that node. */
   add(task: TaskObject): void {
     const load = this.#loads.get(task.nodeId ?? '');
-    if (load === undefined) return;
+    const used = this.#options.nodes.find((one) => one.node.id === task.nodeId);
+    if (load === undefined || used === undefined) return;
     const place = this.#ranked.indexOf(load);
-    load.add(task);
+    const predecessors = this.#predecessors(load, task.slot);
+    const growth = plus(useOfSlot([...predecessors, task]), useOfSlot(predecessors), -1);
+    used.use = plus(used.use, growth, 1);
+    load.add(growth);
     this.#bySlot.set(task.slot, [...(this.#bySlot.get(task.slot) ?? []), task]);
     if (place < 0) return;
     this.#ranked.splice(place, 1);
@@ -129,7 +134,10 @@ export class Ranking {
   }
 
   #candidate(load: NodeLoad, slot: number): Candidate {
-    const predecessors = (this.#bySlot.get(slot) ?? []).filter((task) => task.nodeId === load.node.id);
-    return load.candidate(predecessors, this.#options.serviceId, this.#options.ports);
+    return load.candidate(this.#predecessors(load, slot), this.#options.serviceId, this.#options.ports);
+  }
+
+  #predecessors({ node }: NodeLoad, slot: number): TaskObject[] {
+    return (this.#bySlot.get(slot) ?? []).filter((task) => task.nodeId === node.id);
   }
 }

@@ -7,7 +7,7 @@ import type { Change } from '../../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import type { Port } from '../../../model/project.ts';
-import { noUse, useOf } from '../../state/node-use.ts';
+import { noUse } from '../../state/node-use.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
 import { isPassingPort } from '../updates/passing-ports.ts';
@@ -31,9 +31,10 @@ import { DataBook } from './data-book.ts';
 import { unmetConstraint } from './filters.ts';
 import { homeTieOf, staysHome } from './home-tie.ts';
 import { neighbourTieOf, tieTo } from './neighbour-tie.ts';
-import { plus, portText } from './node-load.ts';
+import { portText } from './node-load.ts';
 import { type Pick as NodePick, pickNode, pickPreferred, type Refusal } from './pick.ts';
 import { Ranking, replacedTasks, type UsedNode } from './ranking.ts';
+import { reservedFor, useOfNodes } from './slot-use.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
@@ -99,8 +100,8 @@ class Pass {
   readonly #data: DataBook;
   readonly #placed = new Map<string, TaskObject[]>();
   readonly #volumes: VolumeBook;
-  /** By node ID; null until a task has to be placed. */
-  #used: Map<string, UsedNode> | null = null;
+  /** null until a task has to be placed. */
+  #used: readonly UsedNode[] | null = null;
 
   constructor(view: View) {
     this.#view = view;
@@ -252,16 +253,16 @@ class Pass {
 
   #ranking(service: ServiceObject, own: readonly TaskObject[], ports: readonly TaskPort[]): Ranking {
     const view = this.#view;
-    this.#used ??= new Map(
-      this.#nodes.map((node) => [node.id, { node, use: view.nodeUse.get(node.id) ?? noUse }]),
-    );
-    const nodes = [...this.#used.values()];
+    if (this.#used === null) {
+      const uses = useOfNodes(view);
+      this.#used = this.#nodes.map((node) => ({ node, use: uses.get(node.id) ?? noUse }));
+    }
     const kin = kinOf(view, service).flatMap(({ id }) => [
       ...tasksOfService(view, id),
       ...[...this.#placed.values()].flat().filter((task) => task.serviceId === id),
     ]);
     return new Ranking({
-      nodes,
+      nodes: this.#used,
       serviceId: service.id,
       own,
       ports,
@@ -318,8 +319,6 @@ class Pass {
       ...next,
       ports: fixedPorts(service, true).filter((one) => one.isOnEveryNode !== true),
     });
-    const used = this.#used?.get(nodeId);
-    if (used !== undefined) used.use = plus(used.use, useOf(next), 1);
     const others = this.#placed.get(nodeId);
     if (others === undefined) this.#placed.set(nodeId, [next]);
     else others.push(next);
@@ -430,14 +429,6 @@ function pickRanked(ranking: Ranking, demand: Demand, { slot, preferred, home }:
   return pick !== null && pick.nodeId !== null
     ? pick
     : pickPreferred(demand, ranking.all(slot), preferred);
-}
-
-function reservedFor({ spec }: ServiceObject): NonNullable<TaskObject['reserved']> {
-  const reservations = spec.deploy?.resources?.reservations;
-  return {
-    nanoCpus: Math.round((reservations?.cpus ?? 0) * 1e9),
-    memoryBytes: Number(reservations?.memory ?? 0),
-  };
 }
 
 function portTexts({ spec }: ServiceObject, isMeant: (port: Port) => boolean): string[] {
