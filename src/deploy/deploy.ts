@@ -72,7 +72,10 @@ export async function* deployLoaded(
   const stack = options.isStack === true ? asStack(plain) : { project: plain, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };
   const isLookedUp = (deployment.resolveImage ?? 'never') !== 'never' && options.build !== true;
-  const wanted = isLookedUp ? await withoutPulledBuilds(stack.project, { client }) : stack.project;
+  const isPulling = (options.mode ?? 'change') === 'change';
+  const wanted = isLookedUp
+    ? yield* withoutPulledBuilds(stack.project, isPulling, { ...options, client })
+    : stack.project;
   const meant = { ...loaded, deployment: { ...loaded.deployment, project: wanted } };
   try {
     const scale = { ...keptScale(loaded), ...deployment.scale };

@@ -7,6 +7,7 @@ import type { Project, Service } from '../model/project.ts';
 import { imageNameOf } from '../model/services/names.ts';
 import { type PullPolicy, pullPolicyOf } from '../model/services/pull-policy.ts';
 import type { Access } from './access.ts';
+import type { Reporting } from './events.ts';
 
 /** The project with the names of its built images. NOTE: the pull policy keeps the daemon from pulling them. */
 export function withBuiltNames(project: Project): Project {
@@ -20,17 +21,34 @@ export function withBuiltNames(project: Project): Project {
 }
 
 /**
- * Takes `build` from the services whose image on this node has come from a registry, so that its tag is looked up
- * again, as in Swarm. An image that was built here stays.
+ * Takes `build` from the services whose image comes from a registry, so that its tag is looked up again, as in Swarm.
+ * An image that was built here stays. With `isPulling`, a missing image is pulled first, and only built if that fails.
  */
-export async function withoutPulledBuilds(project: Project, access: Access): Promise<Project> {
+export async function* withoutPulledBuilds(
+  project: Project,
+  isPulling: boolean,
+  access: Access,
+): Reporting<Project> {
   const services = { ...project.services };
-  for (const [name, { build, ...service }] of Object.entries(project.services)) {
-    const { image, pull_policy: policy } = service;
-    if (build === undefined || image === undefined || policy === 'build' || policy === 'never') continue;
+  const warnings: string[] = [];
+  const decide = async ([name, whole]: readonly [string, Service]): Promise<void> => {
+    const { build, ...service } = whole;
+    const { image, platform, pull_policy: policy } = service;
+    if (build === undefined || image === undefined || policy === 'build' || policy === 'never') return;
     const found = await imageOnServer(image, access);
     if (found !== null && !isOnlyOnServer(image, found)) services[name] = service;
-  }
+    if (found !== null || !isPulling || image === '') return;
+    const error = await errorOfPull({ reference: image, platform, policy: 'always' }, access);
+    services[name] = error === null ? service : { ...whole, pull_policy: 'build' };
+    // Docker Hub denies access to a plain name such as `web`, which is only meant for this cluster.
+    if (error !== null && error.code !== 'ENGINE_PULL_NOT_FOUND' && image.includes('/'))
+      warnings.push(
+        `${error.code}: service ${name} is built from your files, because its image can't be pulled: ` +
+          `${error.message} (to deploy the registry's image later, first: flotilla pull ${image})`,
+      );
+  };
+  await Promise.all(Object.entries(project.services).map(decide));
+  for (const message of warnings.sort()) yield { kind: 'warning', message };
   return { ...project, services };
 }
 
@@ -53,7 +71,8 @@ export async function isToBuild(
   if (!isRenewed && (await imageOnServer(image, access)) !== null) return false;
   if (
     mayPull &&
-    (await tryPull({ reference: image, platform: service.platform, policy: 'always' }, access))
+    (await errorOfPull({ reference: image, platform: service.platform, policy: 'always' }, access)) ===
+      null
   )
     return false;
   if (mayBuild) return true;
@@ -122,13 +141,13 @@ export function isOnlyOnServer(tag: string, image: ServerImage | null): boolean 
   return image !== null && !image.RepoDigests.some((one) => repositoryOf(one) === repositoryOf(tag));
 }
 
-/** NOTE: an image that no registry has is built, so the error is not reported. */
-async function tryPull(image: WantedImage, access: Access): Promise<boolean> {
+/** Pulls an image that can also be built. Returns why that has failed, or null. */
+async function errorOfPull(image: WantedImage, access: Access): Promise<AppError | null> {
   try {
     for await (const _ of pullWithLogins({ images: [image] }, access));
-    return true;
+    return null;
   } catch (error) {
-    if (isAppError(error) && error.code.startsWith('ENGINE_')) return false;
+    if (isAppError(error) && error.code.startsWith('ENGINE_')) return error;
     throw error;
   }
 }

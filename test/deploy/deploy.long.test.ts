@@ -301,6 +301,35 @@ describe('an image that can be built', () => {
     ]).toEqual(expected);
   });
 
+  const lacking = { pullImages: fail('ENGINE_PULL_NOT_FOUND') };
+  const built = { pulls: 1, builds: 1, shared: 1, hasBuild: true };
+  test.for([
+    ['r.example/web', inRegistry, { pulls: 1, builds: 0, shared: 0, hasBuild: false, warnings: [] }],
+    ['r.example/web', lacking, { ...built, warnings: [] }],
+    [
+      'r.example/web',
+      {},
+      { ...built, warnings: [expect.stringMatching(/^ENGINE_PULL_DENIED: .*pull r\./)] },
+    ],
+    ['web', {}, { ...built, warnings: [] }],
+  ])(
+    'is only copied to other managers if a stack builds it (%#)',
+    async ([image, responses, expected]) => {
+      const { client, bodies } = daemon({ ...cluster, ...responses });
+      const options = { isStack: true, deployment: { resolveImage: 'always' } };
+      const { events } = await collect(
+        deploy(checkout({ web: { image, build: '.' } }), options, client),
+      );
+      expect({
+        pulls: bodies('pullImages').length,
+        builds: bodies('buildImage').length,
+        shared: bodies('shareImages').length,
+        hasBuild: 'build' in bodies('upProject')[0].deployment.project.services.web,
+        warnings: events.filter((one) => one.kind === 'warning').map((one) => one.message),
+      }).toEqual(expected);
+    },
+  );
+
   test("is pulled, built and deployed with the caller's logins for the images of each step", async () => {
     const { client, bodies } = daemon(cluster);
     const source = checkout({ web: { image: 'r.example/web', build: '.' } });
