@@ -322,6 +322,20 @@ export const ofDeployments: readonly Intended[] = [
       earlier.some((one) => /scale |replicas/.test(one)),
   },
   {
+    quote: 'If you have removed it, it is created again.',
+    explains: ({ aspect, docker, service }, { ours }) => {
+      const [before, after] = [ours.before, ours.after].map((scene) => containersOf(scene, service));
+      const isSurplus = ({ name }: Container): boolean => Number(name.replace(/.*-/, '')) > after.length;
+      return (
+        aspect === 'identity' &&
+        !docker.includes('new') &&
+        before.length === after.length &&
+        before.some(isSurplus) &&
+        !after.some(isSurplus)
+      );
+    },
+  },
+  {
     quote: 'A new version of a migration stops no dependent.',
     explains: ({ aspect, docker, ours, service }, turn) =>
       aspect === 'identity' &&
