@@ -4,6 +4,7 @@ import { AppError, isAppError } from '../base/app-error.ts';
 import { repositoryOf } from '../model/confine/names.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import type { Project, Service } from '../model/project.ts';
+import { contextServices, furtherImagesOf } from '../model/services/borrowed.ts';
 import { imageNameOf } from '../model/services/names.ts';
 import { type PullPolicy, pullPolicyOf } from '../model/services/pull-policy.ts';
 import type { Access } from './access.ts';
@@ -33,8 +34,8 @@ export async function* withoutPulledBuilds(
   const warnings: string[] = [];
   const decide = async ([name, whole]: readonly [string, Service]): Promise<void> => {
     const { build, ...service } = whole;
-    const { image, platform, pull_policy: policy } = service;
-    if (build === undefined || image === undefined || policy === 'build' || policy === 'never') return;
+    const { image, platform } = service;
+    if (build === undefined || image === undefined || needsBuild(project, name)) return;
     const found = await imageOnServer(image, access);
     if (found !== null && !isOnlyOnServer(image, found)) services[name] = service;
     if (found !== null || !isPulling || image === '') return;
@@ -50,6 +51,16 @@ export async function* withoutPulledBuilds(
   await Promise.all(Object.entries(project.services).map(decide));
   for (const message of warnings.sort()) yield { kind: 'warning', message };
   return { ...project, services };
+}
+
+/** Whether a policy asks for the build of a service's image, or another service uses that image by the service's name. */
+function needsBuild(project: Project, name: string): boolean {
+  return Object.entries(project.services).some(
+    ([other, one]) =>
+      (one.image === project.services[name]?.image && /^(?:build|never)$/.test(one.pull_policy ?? '')) ||
+      contextServices(project, other).includes(name) ||
+      furtherImagesOf(one).some(({ reference }) => reference === name),
+  );
 }
 
 /**

@@ -330,6 +330,19 @@ describe('an image that can be built', () => {
     },
   );
 
+  test.for([
+    { image: 'busybox', volumes: [{ type: 'image', source: 'base', target: '/base' }] },
+    { build: { context: '.', additional_contexts: { base: 'service:base' } } },
+    { image: 'r.example/base', build: '.', pull_policy: 'build' },
+  ])('keeps its build in a stack that has %j', async (web) => {
+    const { client, bodies } = daemon(inRegistry);
+    const options = { isStack: true, deployment: { resolveImage: 'always' } };
+    await collect(
+      deploy(checkout({ base: { image: 'r.example/base', build: '.' }, web }), options, client),
+    );
+    expect(bodies('upProject')[0].deployment.project.services.base).toHaveProperty('build');
+  });
+
   test("is pulled, built and deployed with the caller's logins for the images of each step", async () => {
     const { client, bodies } = daemon(cluster);
     const source = checkout({ web: { image: 'r.example/web', build: '.' } });

@@ -56,8 +56,8 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'If `flotilla compose up` creates a container again, it also replaces those that share its network or its volumes, even with ' +
-      '`--no-deps`. Docker Compose leaves them without a network.',
+      'If a command creates a container again, it also replaces those that share its network or its volumes, even with ' +
+      '`--no-deps`. Docker Compose leaves them without a network, or with the former volumes.',
     parts: ({ way, step, code, docker }) =>
       way === 'command' &&
       /^compose (?:up|run) /.test(step) &&

@@ -164,7 +164,7 @@ async function runElsewhere(
 }
 
 /** Short, because over TCP only the second write to a client that has left fails. */
-const probeMs = 20;
+const probeMs = 50;
 
 /**
  * Aborts the call if its client leaves while `isWaiting`. A client that has stopped writing may still be reading, so
@@ -172,9 +172,10 @@ const probeMs = 20;
  */
 function noticeLeaving(socket: Duplex, clock: Clock, isWaiting: () => boolean): void {
   const empty = encodeFrame(frameTypes.stdout, new Uint8Array(0));
-  finished(socket, { writable: false }, () =>
-    sendBeats(socket, clock, () => (isWaiting() ? empty : null), probeMs),
-  );
+  finished(socket, { writable: false }, () => {
+    if (isWaiting() && socket.writable) socket.write(empty);
+    sendBeats(socket, clock, () => (isWaiting() ? empty : null), probeMs);
+  });
 }
 
 type Ended = {

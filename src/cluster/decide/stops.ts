@@ -126,13 +126,14 @@ function hasNeverRun(task: TaskObject): boolean {
 
 /** `isDraining`: it finishes the requests that have reached it. */
 export function removal(task: TaskObject, service: ServiceObject, isDraining = false): Change {
+  const isRolledBack = service.update?.state === 'rollback_started' && !isCurrent(task, service);
   return patch<'task'>(task, {
     desired: 'removed',
     // A running container may still have the timeout of an earlier restart.
     stopGraceMs: service.stopGraceMs ?? (task.desired === 'running' ? null : task.stopGraceMs),
     // `up --renew-anon-volumes` only concerns the containers that it replaces.
     removeVolumes: service.removeVolumes && (service.desired === 'removed' || !isCurrent(task, service)),
-    ...(service.desired === 'removed' ? {} : endOf(task, service.update?.state === 'rollback_started')),
+    ...(service.desired === 'removed' ? {} : endOf(task, isRolledBack)),
     ...(isDraining ? { isDraining } : {}),
     ...(task.desired === 'fetched' ? { isWithdrawn: true } : {}),
   });

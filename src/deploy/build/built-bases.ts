@@ -9,14 +9,8 @@ import { readPlainFile } from '../../os/plain-file.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { baseImages } from './base-images.ts';
 import { buildArgs } from './build-values.ts';
+import { contextServices } from '../../model/services/borrowed.ts';
 import { argsOf } from './service-build.ts';
-
-/** The services whose images a service's build uses, according to `additional_contexts`. */
-export function contextServices(project: Pick<Project, 'services'>, name: string): readonly string[] {
-  return Object.values(project.services[name]?.build?.additional_contexts ?? {}).flatMap((value) =>
-    value.startsWith('service:') ? [value.slice('service:'.length)] : [],
-  );
-}
 
 /** These services, and all whose images their builds use. */
 export function withContexts(

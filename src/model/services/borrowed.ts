@@ -1,4 +1,4 @@
-import type { Service } from '../project.ts';
+import type { Project, Service } from '../project.ts';
 
 /** An item of `volumes_from`: `data`, `data:ro` or `container:NAME:rw`. */
 export type VolumesSource = {
@@ -47,6 +47,13 @@ export function furtherImagesOf(spec: Service): { readonly key: string; readonly
         : [{ key: `pre_start[${index}].image`, reference: image }],
     ),
   ];
+}
+
+/** The services whose images a service's build uses, according to `additional_contexts`. */
+export function contextServices(project: Pick<Project, 'services'>, name: string): readonly string[] {
+  return Object.values(project.services[name]?.build?.additional_contexts ?? {}).flatMap((value) =>
+    value.startsWith('service:') ? [value.slice('service:'.length)] : [],
+  );
 }
 
 /** A key of a mount or a step of `pre_start`: the ID of its image, if the project builds it. */

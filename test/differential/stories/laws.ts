@@ -69,11 +69,18 @@ function networkOwnerOf(turn: Turn, service: string): string {
 function followsOwner(turn: Turn, service: string): boolean {
   const { before, after } = turn.ours;
   const { network_mode, volumes_from } = definitionOf(turn, service);
-  const isReplaced = (owner: string): boolean =>
-    containersOf(before, service.replace(/_.*/, `_${owner}`)).some((one) =>
-      after.containers.every(({ id }) => id !== one.id),
+  const differs = (scene: Scene, other: Scene, owner: string): boolean =>
+    containersOf(scene, service.replace(/_.*/, `_${owner}`)).some((one) =>
+      other.containers.every(({ id }) => id !== one.id),
     );
-  return serves(after, service) && needsOf({ network_mode, volumes_from }).some(isReplaced);
+  // After `rm`, a replica that was there already may be the successor.
+  const isReplaced = (owner: string): boolean =>
+    differs(before, after, owner) && (differs(after, before, owner) || verbOf(turn.step) === 'rm');
+  return (
+    !service.endsWith('/run') &&
+    serves(after, service) &&
+    needsOf({ network_mode, volumes_from }).some(isReplaced)
+  );
 }
 
 function mayChange(turn: Turn, service: string): boolean {

@@ -58,7 +58,7 @@ export class NodeLoad {
     return this.#ownCount;
   }
 
-  /** Counts another task of the service. `growth`: what its slot now uses more. */
+  /** Counts another task of the service. `growth`: how much the use of its slot grows. */
   add(growth: NodeUse): void {
     this.#use = plus(this.#use, growth, 1);
     this.#ownCount += 1;
