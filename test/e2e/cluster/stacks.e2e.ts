@@ -37,12 +37,12 @@ beforeAll(async () => {
 }, 180_000);
 afterAll(() => lab.close());
 
-async function publish(version: number): Promise<void> {
+async function publish(version: number, tag = image): Promise<void> {
   const dir = join(outside.dir, 'app');
   mkdirSync(dir, { recursive: true });
   writeFileSync(join(dir, 'Dockerfile'), `FROM busybox\nENV VERSION=${version}\n`);
-  await outside.ok(['build', '-q', '-t', image, dir]);
-  await outside.ok(['push', image]);
+  await outside.ok(['build', '-q', '-t', tag, dir]);
+  await outside.ok(['push', tag]);
 }
 
 const web = {
@@ -162,3 +162,26 @@ test('`stack` takes neither its name nor `--prune` from the settings of Compose'
   expect((await manager.ok(['stack', 'services', '-q', 'plain'])).trim().split('\n')).toHaveLength(2);
   await manager.ok(['stack', 'rm', 'plain']);
 });
+
+test('another manager rolls out a moved tag of a service with `build`', async () => {
+  const tag = image.replace('latest', 'prod');
+  const placement = { constraints: [`node.hostname==${manager.name}`] };
+  const shop = {
+    image: tag,
+    build: '.',
+    command: 'sleep 1d',
+    stop_signal: 'KILL',
+    deploy: { placement },
+  };
+  await manager.ok(['node', 'promote', worker.name]);
+  for (const [index, machine] of [manager, worker].entries()) {
+    await publish(20 + index, tag);
+    const cwd = join(machine.dir, 'shop');
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, 'stack.yaml'), JSON.stringify({ services: { shop } }));
+    await machine.ok(['stack', 'deploy', '--detach=false', '-c', 'stack.yaml', 'pulled'], { cwd });
+    expect(await manager.ok(['exec', 'pulled-shop-1', 'sh', '-c', 'echo $VERSION'])).toBe(
+      `${20 + index}\n`,
+    );
+  }
+}, 240_000);
