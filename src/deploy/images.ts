@@ -53,7 +53,7 @@ export async function* withoutPulledBuilds(
   return { ...project, services };
 }
 
-/** Whether a policy asks for the build of a service's image, or another service uses that image by the service's name. */
+/** Whether a service has to keep `build`: a policy forbids pulling its image, or another service refers to it. */
 function needsBuild(project: Project, name: string): boolean {
   return Object.entries(project.services).some(
     ([other, one]) =>

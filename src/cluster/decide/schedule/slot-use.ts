@@ -3,7 +3,6 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { type NodeUse, noUse, useOf } from '../../state/node-use.ts';
 import { allOf, tasksOfService, type View } from '../../state/view.ts';
-import { isPaused } from '../update.ts';
 
 export function reservedFor({ spec }: ServiceObject): NonNullable<TaskObject['reserved']> {
   const reservations = spec.deploy?.resources?.reservations;
@@ -25,15 +24,11 @@ export function useOfSlot(tasks: readonly TaskObject[]): NodeUse {
   );
 }
 
-/**
- * What the slots use on each node, by its ID. The view's own sums count both tasks of a slot that is being updated.
- * That stays so for a paused update, because both may keep running.
- */
+/** What the tasks use on each node, by its ID. Unlike in `view.nodeUse`, a task and its successor count once. */
 export const useOfNodes: (view: View) => ReadonlyMap<string, NodeUse> = derived((view: View) => {
   const uses = new Map(allOf(view, 'node').map(({ id }) => [id, view.nodeUse.get(id) ?? noUse]));
   if (!uses.values().some(isReserving)) return uses;
   for (const service of allOf(view, 'service').filter((one) => isReserving(reservedFor(one)))) {
-    if (isPaused(service)) continue;
     const slots = Map.groupBy(tasksOfService(view, service.id), (one) => `${one.nodeId} ${one.slot}`);
     for (const tasks of slots.values().filter((some) => some.length > 1)) {
       const nodeId = tasks[0]?.nodeId ?? '';
