@@ -151,10 +151,11 @@ function waitsForDependencies(turn: Turn, { before, after }: Outcome): Finding[]
     isBroken(JSON.stringify(services[name] ?? ''));
   return after.containers
     .filter(({ id, state }) => state !== 'created' && !before.containers.some((one) => one.id === id))
-    // A container in the network of its dependency is made anew when that one is rolled back.
+    // A container with the network or the volumes of its dependency is made anew when that one is rolled back.
     .filter(
       ({ service, variables }) =>
-        definitionOf(turn, service).network_mode === undefined ||
+        (definitionOf(turn, service).network_mode ?? definitionOf(turn, service).volumes_from) ===
+          undefined ||
         !containersOf(before, service).some((one) => isDeepStrictEqual(one.variables, variables)),
     )
     .filter(({ service }) =>
