@@ -99,7 +99,7 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
   const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
   if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
-    return ours === serving(replicas);
+    return ours === serving(replicas) || (ours === 'completed' && difference.docker === 'created');
   const written = `/src/version=${checkoutOf(workspace).files['src/version']}`;
   return aspect === 'files' && /watch|^write /.test(step) && ours.split(' ').includes(written);
 }
