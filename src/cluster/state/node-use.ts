@@ -70,11 +70,14 @@ function add(
   if (task === null || task.nodeId === null) return uses;
   const use = useOf(task);
   if (use === noUse) return uses;
-  const now = uses.get(task.nodeId) ?? noUse;
-  const next = {
-    tasks: now.tasks + factor * use.tasks,
-    nanoCpus: now.nanoCpus + factor * use.nanoCpus,
-    memoryBytes: now.memoryBytes + factor * use.memoryBytes,
-  };
+  const next = plus(uses.get(task.nodeId) ?? noUse, use, factor);
   return next.tasks === 0 ? uses.delete(task.nodeId) : uses.set(task.nodeId, next);
+}
+
+export function plus(a: NodeUse, b: NodeUse, factor: 1 | -1): NodeUse {
+  return {
+    tasks: a.tasks + factor * b.tasks,
+    nanoCpus: a.nanoCpus + factor * b.nanoCpus,
+    memoryBytes: a.memoryBytes + factor * b.memoryBytes,
+  };
 }

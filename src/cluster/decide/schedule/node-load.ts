@@ -1,8 +1,8 @@
 import type { NodeObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
-import type { NodeUse } from '../../state/node-use.ts';
+import { type NodeUse, plus } from '../../state/node-use.ts';
 import type { PortBook } from '../port-book.ts';
-import { plus, useOfSlot } from './slot-use.ts';
+import { useOfSlot } from './slot-use.ts';
 import type { Candidate } from './types.ts';
 
 type NodeLoadOptions = {

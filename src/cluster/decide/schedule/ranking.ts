@@ -1,14 +1,14 @@
 import { partitionPoint } from '../../../base/partition-point.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
-import { noUse, type NodeUse, useOf } from '../../state/node-use.ts';
+import { noUse, type NodeUse, plus, useOf } from '../../state/node-use.ts';
 import { isCurrent, isLeaving, sortTasks } from '../facts.ts';
 import { failuresOn } from '../failures.ts';
 import type { PortBook } from '../port-book.ts';
 import { refusalOf } from './filters.ts';
 import { NodeLoad } from './node-load.ts';
 import { byLoad } from './pick.ts';
-import { plus, useOfSlot } from './slot-use.ts';
+import { useOfSlot } from './slot-use.ts';
 import type { Candidate, Demand } from './types.ts';
 
 /** A node, and what its tasks use, including those that have been placed on it in this pass. */

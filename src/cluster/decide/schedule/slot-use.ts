@@ -1,7 +1,7 @@
 import { derived } from '../../../base/derived.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
-import { type NodeUse, noUse, useOf } from '../../state/node-use.ts';
+import { type NodeUse, noUse, plus, useOf } from '../../state/node-use.ts';
 import { allOf, tasksOfService, type View } from '../../state/view.ts';
 
 export function reservedFor({ spec }: ServiceObject): NonNullable<TaskObject['reserved']> {
@@ -43,12 +43,4 @@ export const useOfNodes: (view: View) => ReadonlyMap<string, NodeUse> = derived(
 
 function isReserving({ nanoCpus, memoryBytes }: Omit<NodeUse, 'tasks'>): boolean {
   return nanoCpus > 0 || memoryBytes > 0;
-}
-
-export function plus(a: NodeUse, b: NodeUse, factor: 1 | -1): NodeUse {
-  return {
-    tasks: a.tasks + factor * b.tasks,
-    nanoCpus: a.nanoCpus + factor * b.nanoCpus,
-    memoryBytes: a.memoryBytes + factor * b.memoryBytes,
-  };
 }
