@@ -44,7 +44,7 @@ export async function* withoutPulledBuilds(
     // Docker Hub denies access to a plain name such as `web`, which is only meant for this cluster.
     if (error !== null && error.code !== 'ENGINE_PULL_NOT_FOUND' && image.includes('/'))
       warnings.push(
-        `${error.code}: service ${name} is built from your files, because its image can't be pulled: ` +
+        `${error.code}: service ${name} is built from your files: ` +
           `${error.message} (to deploy the registry's image later, first: flotilla pull ${image})`,
       );
   };

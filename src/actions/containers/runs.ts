@@ -141,7 +141,7 @@ async function runOne(run: Run, { deployment, late, report }: Running, socket: D
   }
 }
 
-/** Runs the container on another node, which serves the client from its start on. The client can't cancel it. */
+/** Runs the container on another node, which then serves the client. A client that leaves doesn't cancel the run. */
 async function runElsewhere(
   run: Run,
   { deployment, report }: Omit<Running, 'late'>,
