@@ -24,7 +24,7 @@ type Stage = Awaited<ReturnType<typeof scene>>;
 
 /** The simulation has no builds, no mounted files, no containers of `run`, and no scripts that read names or hints. */
 const unsimulated =
-  /\.build |secret|config(?!:| \{)|file\.txt|bind|^compose run|(?<!-)prune -|^(?:yes|hang|exec|note|type)|NOTED|namespace=/;
+  /\.build |denied|secret|config(?!:| \{)|file\.txt|bind|^compose run|(?<!-)prune -|^(?:yes|hang|exec|note|type)|NOTED|namespace=/;
 const restMs = 40_000;
 
 /** The steps of a Swarm story. Each deployment is followed by a lost node or a reboot now and then. */

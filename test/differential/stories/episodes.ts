@@ -3,7 +3,7 @@ import { command, deployment, opposites, reaction, themed } from './commands.ts'
 import { breakage, chance, containerOf, type Drawing, edit, repair, someService } from './edits.ts';
 import { repository } from './registry.ts';
 import { cleanUp, scriptedUndo, serviceChange, serviceRollback, words } from './swarm-commands.ts';
-import type { EpisodeName } from './themes.ts';
+import type { EpisodeName, StackEpisodeName } from './themes.ts';
 import { checkoutOf, projectOf } from './workspace.ts';
 
 // An episode is a few steps that belong together in a user's day. Each of its steps is drawn.
@@ -35,10 +35,14 @@ const episodes: Readonly<Record<EpisodeName, Episode>> = {
   },
 };
 
+/** Only a theme of Swarm draws these. */
+const stackEpisodes: Readonly<Record<StackEpisodeName, Episode>> = { pipeline, expiredLogin };
+
 export function* episode(now: () => Drawing, version: number): Generator<Step> {
   const { random, theme } = now();
   const any = ['release', 'release', 'release', ...Array(6).fill('command'), ...Object.keys(episodes)];
-  yield* episodes[pick(random, chance(random, 65) ? theme.episodes : any)](now, version);
+  const name = pick(random, chance(random, 65) ? theme.episodes : any);
+  yield* { ...episodes, ...stackEpisodes }[name](now, version);
 }
 
 function* release(now: () => Drawing, version: number): Generator<Step> {
@@ -214,16 +218,34 @@ function* cancelledRun(now: () => Drawing, version: number): Generator<Step> {
 
 /** An update of two services whose reservations fill most of a machine with two cores. */
 function* reservations(now: () => Drawing, version: number): Generator<Step> {
-  const { kind, workspace } = now();
   const names = ['left', 'right'];
-  const deploying =
-    kind === 'swarm'
-      ? `stack deploy -c compose.yaml --prune --detach=false ${projectOf(workspace)}`
-      : 'compose up -d --remove-orphans';
+  const deploying = wholeDeployment(now());
   const reserving = '{image: 1, healthcheck: {}, deploy: {resources: {reservations: {cpus: "0.75"}}}}';
   yield* [...names.map((name) => `set ${name} ${reserving}`), deploying];
   yield* [...names.map((name) => `set ${name}.environment.VERSION ${version}`), deploying];
   yield* [...names.map((name) => `unset ${name}`), deploying];
+}
+
+/** A pipeline pushes two releases of a service whose file also says how to build it. */
+function* pipeline(now: () => Drawing, version: number): Generator<Step> {
+  const deploying = wholeDeployment(now());
+  yield* [`tag ${version}`, 'set shop {image: latest, build: ./src}', deploying];
+  yield* [`tag ${version + 100}`, deploying];
+}
+
+/** The registry denies access to the image of a service that could also be built. */
+function* expiredLogin(now: () => Drawing, version: number): Generator<Step> {
+  // The second time, the image that was built here wins.
+  if (now().steps.join().includes('denied')) return yield* release(now, version);
+  const deploying = wholeDeployment(now());
+  yield* ['set office {image: denied, build: ./src}', deploying, 'unset office', deploying];
+}
+
+/** The deployment that also removes the services that the file no longer has. */
+function wholeDeployment({ kind, workspace }: Drawing): Step {
+  return kind === 'swarm'
+    ? `stack deploy -c compose.yaml --prune --detach=false ${projectOf(workspace)}`
+    : 'compose up -d --remove-orphans';
 }
 
 /** Work goes on in a second project, or a second checkout. */

@@ -267,6 +267,11 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
   const { environment, image, build, env_file, secrets, configs, deploy } = model.services[name];
   const isPulled =
     step.includes('--pull always') || (isStack && !/--resolve-image (?:changed|never)/.test(step));
+  // If a registry may have the requested image, a build in its place must not be silent.
+  const isBuiltInstead =
+    build !== undefined &&
+    (image === 'missing' ||
+      (image === 'denied' && turn.ours.stderr.includes('WARN ENGINE_PULL_DENIED')));
   const requested = {
     VERSION: environment?.VERSION ?? 1,
     EXTRA: isStack && !step.includes('override') ? undefined : override[name]?.environment?.EXTRA,
@@ -277,7 +282,7 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
         ? isPulled
           ? workspace.tag
           : undefined
-        : `${image}`.startsWith('built') || (build !== undefined && image === 'missing')
+        : `${image}`.startsWith('built') || isBuiltInstead
           ? undefined
           : image,
     '/src/version': build && step.includes('--build') ? files['src/version'] : undefined,

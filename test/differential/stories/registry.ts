@@ -33,6 +33,11 @@ export async function startRegistry(
   network: readonly string[],
 ): Promise<Registry> {
   const registry = opened.adopt(await startFakeRegistry(), (one) => one.close());
+  registry.fault = ({ url }, response) => {
+    const isDenied = url?.endsWith('/manifests/denied') === true;
+    if (isDenied) response.writeHead(401).end('{"errors":[{"code":"UNAUTHORIZED"}]}');
+    return isDenied;
+  };
   const packed = await layerOf();
   const layer = gunzipSync(packed);
   const add = (tag: string, version: string): void => {

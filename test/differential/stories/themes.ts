@@ -29,6 +29,8 @@ export type EpisodeName =
   | 'accident'
   | 'command';
 
+export type StackEpisodeName = 'pipeline' | 'expiredLogin';
+
 /**
  * What a story mostly draws. A fault needs several steps about the same thing, which even draws would rarely
  * bring together.
@@ -36,7 +38,7 @@ export type EpisodeName =
 export type Theme = {
   /** Most services have these keys. `migration`, `tests`, `build` and `latest` stand for kinds of services. */
   readonly keys: RegExp;
-  readonly episodes: readonly EpisodeName[];
+  readonly episodes: readonly (EpisodeName | StackEpisodeName)[];
   readonly edits: readonly EditName[];
   readonly commands: RegExp;
 };
@@ -116,6 +118,7 @@ export const themes: Readonly<Record<'compose' | 'swarm', readonly Theme[]>> = {
   ],
   swarm: [
     ...common,
+    { ...images, episodes: ['pipeline', 'pipeline', 'expiredLogin', 'release'] },
     {
       keys: /depends_on/,
       episodes: ['command', 'command', 'release', 'accident'],

@@ -164,7 +164,7 @@ export function needsOf({ depends_on = [], network_mode, volumes_from = [] }: an
 
 /** Whether these words ask for a version that can't be built, pulled or run. */
 export function isBroken(text: string): boolean {
-  return /crash|sick|unbuildable|missing|0-999/.test(text);
+  return /crash|sick|unbuildable|missing|denied|0-999/.test(text);
 }
 
 export function hasBrokenVersion(workspace: Workspace): boolean {
