@@ -179,8 +179,10 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
   // A sound deployment has to work from any state, unless something else has its name, its port or its subnet.
+  // With `--no-recreate`, the broken containers of that state stay.
   const isRefused =
     !hasRival(turn) &&
+    !(turn.step.includes('--no-recreate') && turn.earlier.some(isBroken)) &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
