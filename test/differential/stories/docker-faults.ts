@@ -52,9 +52,6 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // `stack deploy` merges the ports of two files by their numbers, so it loses one of two protocols.
   if (aspect === 'settings' && / -c .* -c /.test(step) && /published=(\d+)\/tcp,\1\/udp/.test(ours))
     return [/\d+\/tcp,/, /,\d+\/udp/].some((lost) => ours.replace(lost, '') === difference.docker);
-  // After a failed `up`, the daemon may finish a container that Compose has asked for.
-  if (aspect === 'state' && ours === '' && verbOf(step) === 'compose restart')
-    return containersOf(docker.before, service).length === 0;
   const areTestsRestarted = checkoutOf(workspace).model.services.tests?.restart === 'unless-stopped';
   // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
   if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))

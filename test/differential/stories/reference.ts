@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { DockerClient } from '../../docker/client.ts';
 import type { Step } from '../steps.ts';
@@ -7,6 +8,7 @@ import { Player, type Result } from './player.ts';
 import { isQuestion } from './questions.ts';
 import type { Scene } from './scene.ts';
 import type { Stage } from './stages.ts';
+import { verbOf } from './turn.ts';
 import { isBroken } from './workspace.ts';
 
 /** What a step has done on one engine. */
@@ -19,6 +21,7 @@ export type Reference = readonly (
 )[];
 
 const restMs = 20_000;
+const lateMs = 1500;
 
 export async function playOnDocker(
   stage: Stage,
@@ -40,6 +43,8 @@ export async function playOnDocker(
       outcomes.push({ ...result, before, after: await player.look(), ports: {} });
       continue;
     }
+    // If `up` fails, the daemon still finishes the containers that Compose has asked for.
+    if (result.code !== 0 && verbOf(step) === 'compose up') await setTimeout(stretched(lateMs));
     const removed = result.code === 0 ? /^stack rm (\w+)/.exec(step)?.[1] : undefined;
     const after = await sceneAtRest(
       player,
