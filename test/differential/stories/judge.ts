@@ -293,7 +293,7 @@ function undoesOwnUpdate(
 function followsCrash({ aspect, service, ours }: Difference, { docker }: Turn): boolean {
   const states = containersOf(docker.after, service).map((one) => one.state);
   const hasFailedBefore = isBroken(JSON.stringify(containersOf(docker.before, service)));
-  if (/^(?:data|files)$/.test(aspect)) return states.includes('crashing');
+  if (/^(?:data|files|scratch|programs)$/.test(aspect)) return states.includes('crashing');
   return (
     aspect === 'state' &&
     hasFailedBefore &&

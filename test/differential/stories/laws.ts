@@ -270,8 +270,7 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
   // If a registry may have the requested image, a build in its place must not be silent.
   const isBuiltInstead =
     build !== undefined &&
-    (image === 'missing' ||
-      (image === 'denied' && turn.ours.stderr.includes('WARN ENGINE_PULL_DENIED')));
+    (image === 'missing' || (image === 'denied' && turn.ours.stderr.includes('ENGINE_PULL_DENIED')));
   const requested = {
     VERSION: environment?.VERSION ?? 1,
     EXTRA: isStack && !step.includes('override') ? undefined : override[name]?.environment?.EXTRA,
