@@ -93,6 +93,7 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // `create` overlooks an image that was built again.
   if (aspect === 'identity' && step.includes(' create') && turn.earlier.join().includes('--no-cache'))
     return ours.includes('new');
+  if (step.startsWith('write ') && isReplacedInPassing(turn, service)) return true;
   // A rebuild under `watch` may lose a replica, or replace a dependency without starting it.
   const { replicas = 1 } = definitionOf(turn, service).deploy ?? {};
   if (step.startsWith('write ') && aspect === 'state' && !hasBrokenVersion(workspace))
@@ -108,6 +109,17 @@ function isHeldByRemovedTasks({ docker, ours }: Turn): boolean {
   const isLeftOver = ({ isTask, pid, service }: Container): boolean =>
     isTask && pid === 0 && !servicesIn(ours.before).includes(service);
   return holders.length > 0 && holders.every(isLeftOver);
+}
+
+/** Whether Docker's `watch` has replaced a changed service that it doesn't rebuild, and has not started it. */
+function isReplacedInPassing(turn: Turn, service: string): boolean {
+  const { docker, ours } = turn;
+  return (
+    !JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('rebuild') &&
+    isUntouched(ours, service) &&
+    !isUntouched(docker, service) &&
+    containersOf(docker.after, service).some((one) => one.state === 'created')
+  );
 }
 
 function isSoundButUnhealthy(container: Container): boolean {
