@@ -209,6 +209,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
+      !followsVolume(turn) &&
       !intended.some(({ explains }) => explains(one, turn, former)),
   );
 }
@@ -307,6 +308,15 @@ function followsReboot({ aspect, docker, service }: Difference, { step, earlier 
   const isSecond = step === `end-process @${service}` && earlier.includes(step);
   const hasRebooted = earlier.lastIndexOf('reboot') > earlier.indexOf(step);
   return aspect === 'state' && docker === 'stopped' && isSecond && hasRebooted;
+}
+
+/** Whether one engine lacks an external volume that the other one has. That difference was judged when it arose. */
+function followsVolume({ docker, ours }: Turn): boolean {
+  const lacks = ({ stderr, before }: Outcome, other: Outcome): boolean => {
+    const [, name = ''] = /external volume "(\w+)" not found/.exec(stderr) ?? [];
+    return !before.volumes.includes(name) && other.before.volumes.includes(name);
+  };
+  return lacks(docker, ours) || lacks(ours, docker);
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */
