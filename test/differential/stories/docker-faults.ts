@@ -56,6 +56,8 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   // Docker Compose reports the exit of tests that their policy has restarted, and that it has killed itself.
   if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
     return areTestsRestarted;
+  // While it aborts, Docker Compose may report that it has cancelled one of its own requests.
+  if (aspect === 'exit' && /Aborting.*\ncontext canceled/.test(docker.stderr)) return true;
   // On both engines, tests that have passed may be restarted before the command stops them.
   const hasPassed = step.includes('--exit-code-from tests') && turn.ours.code === 0;
   if (hasPassed && areTestsRestarted && aspect === 'state' && service.endsWith('_tests'))
