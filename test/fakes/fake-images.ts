@@ -94,15 +94,16 @@ export function fakeImages({
     send: async function* (reference) {
       yield Buffer.from(reference);
     },
-    load: async function* (stream, { only }) {
+    load: async function* (stream, options) {
       const parts: Uint8Array[] = [];
       for await (const part of stream) parts.push(part);
       for (const name of Buffer.concat(parts).toString('utf8').split('\n')) {
         const published = [...registry.values()].find((one) => one.id === name);
         // As in the real store, a copy doesn't know its registry.
         if (published !== undefined) {
-          const copy = findImage(name) ?? { ...published, repoDigests: [] };
-          for (const one of [name, ...(only?.names ?? [])]) images.set(one, copy);
+          const tags = options?.only?.names.map(familiar) ?? [];
+          const copy = findImage(name) ?? { ...published, tags, repoDigests: [] };
+          for (const one of [name, ...tags]) images.set(one, copy);
         }
         yield { id: (published ?? addImage(name)).id, names: [familiar(name)] };
       }

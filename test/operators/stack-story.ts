@@ -22,7 +22,10 @@ import { pick } from './world.ts';
 
 type Stage = Awaited<ReturnType<typeof scene>>;
 
-/** The simulation has no builds, no mounted files, no containers of `run`, and no scripts that read names or hints. */
+/**
+ * The simulation has no builds, denied pulls, mounted files, containers of `run`, or scripts that read names or hints.
+ * The service of the episode `pipeline` keeps its `build`, because its image is always pulled.
+ */
 const unsimulated =
   /\.build |denied|secret|config(?!:| \{)|file\.txt|bind|^compose run|(?<!-)prune -|^(?:yes|hang|exec|note|type)|NOTED|namespace=/;
 const restMs = 40_000;

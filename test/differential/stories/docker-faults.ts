@@ -57,7 +57,8 @@ export function isFaultOfDocker(difference: Difference, turn: Turn): boolean {
   if (aspect === 'exit' && docker.code === timedOut && docker.stderr.includes('Aborting'))
     return areTestsRestarted;
   // While it aborts, Docker Compose may report that it has cancelled one of its own requests.
-  if (aspect === 'exit' && /Aborting.*\ncontext canceled/.test(docker.stderr)) return true;
+  if (aspect === 'exit' && /Aborting.*\ncontext canceled/.test(docker.stderr))
+    return !hasBrokenVersion(workspace) && turn.ours.code === 0;
   // On both engines, tests that have passed may be restarted before the command stops them.
   const hasPassed = step.includes('--exit-code-from tests') && turn.ours.code === 0;
   if (hasPassed && areTestsRestarted && aspect === 'state' && service.endsWith('_tests'))
@@ -113,11 +114,11 @@ function isHeldByRemovedTasks({ docker, ours }: Turn): boolean {
   return holders.length > 0 && holders.every(isLeftOver);
 }
 
-/** Whether Docker's `watch` has replaced a changed service that it doesn't rebuild, and has not started it. */
+/** Whether Docker's `watch` has replaced a service that it doesn't watch, and has not started it. */
 function isReplacedInPassing(turn: Turn, service: string): boolean {
   const { docker, ours } = turn;
   return (
-    !JSON.stringify(definitionOf(turn, service).develop ?? {}).includes('rebuild') &&
+    definitionOf(turn, service).develop?.watch === undefined &&
     isUntouched(ours, service) &&
     !isUntouched(docker, service) &&
     containersOf(docker.after, service).some((one) => one.state === 'created')

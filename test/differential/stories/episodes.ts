@@ -235,7 +235,7 @@ function* pipeline(now: () => Drawing, version: number): Generator<Step> {
 
 /** The registry denies access to the image of a service that could also be built. */
 function* expiredLogin(now: () => Drawing, version: number): Generator<Step> {
-  // The second time, the image that was built here wins.
+  // Only once, because afterwards the built image is here, and is used without a pull.
   if (now().steps.join().includes('denied')) return yield* release(now, version);
   const deploying = wholeDeployment(now());
   yield* ['set office {image: denied, build: ./src}', deploying, 'unset office', deploying];

@@ -9,6 +9,7 @@ import {
 import { isFaultOfDocker } from './docker-faults.ts';
 import { intended } from './intended.ts';
 import { ofAnswers } from './intended/answers.ts';
+import { isUntouched } from './intended/rule.ts';
 import { violationsOf } from './laws.ts';
 import { pauseSince, stretched } from './load.ts';
 import { Player } from './player.ts';
@@ -179,10 +180,10 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
   )
     return [{ aspect: 'hang', service: '', text: 'the command does not end' }];
   // A sound deployment has to work from any state, unless something else has its name, its port or its subnet.
-  // With `--no-recreate`, the broken containers of that state stay.
+  // But `--no-recreate` keeps a container with a wrong `cpuset`, which Docker has not created.
   const isRefused =
     !hasRival(turn) &&
-    !(turn.step.includes('--no-recreate') && turn.earlier.some(isBroken)) &&
+    !(turn.step.includes('--no-recreate') && turn.ours.stderr.includes('cpuset')) &&
     /^(?:compose up|stack deploy)$/.test(verbOf(turn.step)) &&
     turn.docker.code === 0 &&
     turn.ours.code !== 0;
@@ -209,7 +210,7 @@ function unexplained(turn: Turn, former: readonly Turn[]): Finding[] {
       !followsDependency(one, turn) &&
       !followsCrash(one, turn) &&
       !followsReboot(one, turn) &&
-      !followsVolume(turn) &&
+      !followsVolume(one, turn) &&
       !intended.some(({ explains }) => explains(one, turn, former)),
   );
 }
@@ -310,13 +311,17 @@ function followsReboot({ aspect, docker, service }: Difference, { step, earlier 
   return aspect === 'state' && docker === 'stopped' && isSecond && hasRebooted;
 }
 
-/** Whether one engine lacks an external volume that the other one has. That difference was judged when it arose. */
-function followsVolume({ docker, ours }: Turn): boolean {
-  const lacks = ({ stderr, before }: Outcome, other: Outcome): boolean => {
-    const [, name = ''] = /external volume "(\w+)" not found/.exec(stderr) ?? [];
-    return !before.volumes.includes(name) && other.before.volumes.includes(name);
+/** Whether one engine has refused the step, because it lacks an external volume that the other one has. */
+function followsVolume({ aspect, service }: Difference, { docker, ours }: Turn): boolean {
+  const hasRefused = (one: Outcome, other: Outcome): boolean => {
+    const [, name = ''] = /external volume "(\w+)" not found/.exec(one.stderr) ?? [];
+    return (
+      !one.before.volumes.includes(name) &&
+      other.before.volumes.includes(name) &&
+      (aspect === 'exit' || one === docker || isUntouched(ours, service))
+    );
   };
-  return lacks(docker, ours) || lacks(ours, docker);
+  return hasRefused(docker, ours) || hasRefused(ours, docker);
 }
 
 /** Whether a service restarts with a dependency that only one engine has replaced. That difference is judged instead. */

@@ -267,7 +267,7 @@ function deploymentFaults(turn: Turn, service: string, after: Scene): string[] {
   const { environment, image, build, env_file, secrets, configs, deploy } = model.services[name];
   const isPulled =
     step.includes('--pull always') || (isStack && !/--resolve-image (?:changed|never)/.test(step));
-  // If a registry may have the requested image, a build in its place must not be silent.
+  // After a denied pull, a build only counts if the command has warned about it.
   const isBuiltInstead =
     build !== undefined &&
     (image === 'missing' || (image === 'denied' && turn.ours.stderr.includes('ENGINE_PULL_DENIED')));
