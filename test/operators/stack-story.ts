@@ -26,14 +26,16 @@ type Stage = Awaited<ReturnType<typeof scene>>;
  * The simulation has no builds, denied pulls, mounted files, containers of `run`, or scripts that read names or hints.
  * The service of the episode `pipeline` keeps its `build`, because its image is always pulled.
  */
-const unsimulated =
-  /\.build |denied|secret|config(?!:| \{)|file\.txt|bind|^compose run|(?<!-)prune -|^(?:yes|hang|exec|note|type)|NOTED|namespace=/;
+const unsimulated = [
+  /\.build |denied|secret|config(?!:| \{)|file\.txt|bind/,
+  /^compose run|(?<!-)prune -|^(?:yes|hang|exec|note|type)|NOTED|namespace=/,
+];
 const restMs = 40_000;
 
 /** The steps of a Swarm story. Each deployment is followed by a lost node or a reboot now and then. */
 function stepsOf({ world }: Stage, seed: number): string[] {
   return storyOf('swarm', seed)
-    .filter((step) => !unsimulated.test(step) && !isQuestion(step))
+    .filter((step) => !unsimulated.some((one) => one.test(step)) && !isQuestion(step))
     .map((step) => step.replace(mergedFile, 'compose.yaml').replace('%', ''))
     .flatMap((step) =>
       isEdit(step) ? [step] : [step, ...pick(world.random, [[], [], [], ['lose-node']])],
