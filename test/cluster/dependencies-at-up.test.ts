@@ -33,3 +33,47 @@ test('an optional dependency that has failed is named', () => {
     ...skippedIn(world.view, { projectName: 'shop', services: ['web'], goal: 'started' }),
   ]).toEqual([`optional dependency "job" didn't complete successfully: exit 3`]);
 });
+
+const needs = (name: string, condition: string) => ({
+  depends_on: { [name]: { condition, required: true } },
+});
+
+/** web → worker (0 replicas) → db */
+const throughIdleWorker = (worker: object = needs('db', 'service_healthy')) =>
+  deployment({
+    db: service({ healthcheck: { test: ['CMD', 'true'] } }),
+    worker: service({ scale: 0, ...worker }),
+    web: service({ restart: 'always', ...needs('worker', 'service_started') }),
+  });
+
+test('a service is held back if what its dependency with 0 replicas needs cannot start', () => {
+  const world = new World();
+  world.behaviours['db'] = { rejects: true };
+  world.up(throughIdleWorker());
+  world.settle();
+  expect(world.task('shop-web-1')?.status).toMatchObject({
+    startedMs: null,
+    error: { code: 'CLUSTER_DEPENDENCY_FAILED' },
+  });
+});
+
+test('what a dependency with 0 replicas needs only has to start', () => {
+  const world = new World();
+  world.behaviours['db'] = { health: 'unhealthy' };
+  world.up(throughIdleWorker());
+  world.settle();
+  expect(world.task('shop-web-1')?.status.state).toBe('running');
+});
+
+test('after a reboot, a service returns without what its dependency with 0 replicas needs', () => {
+  const world = new World();
+  world.behaviours['db'] = { rejects: true };
+  for (const one of [throughIdleWorker({}), throughIdleWorker()]) {
+    world.up(one);
+    world.settle();
+  }
+  world.reboot();
+  world.settle();
+  expect(world.task('shop-db-1')?.status.state).toBe('rejected');
+  expect(world.task('shop-web-1')?.status.state).toBe('running');
+});

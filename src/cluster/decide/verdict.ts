@@ -146,7 +146,8 @@ export function verdictOfRestart(
       restart === 'former' || condition === 'service_completed_successfully' || isUpdated || isNewer
     );
   };
-  const ofEdges = needsOf(project, service).map((edge) => {
+  const edges = needsOf(project, service).filter((edge) => !hasNoReplicas(project, edge.from));
+  const ofEdges = edges.map((edge) => {
     const tasks = project.tasks.get(edge.to) ?? [];
     // Only a command starts this dependency again.
     if (tasks.length > 0 && tasks.every((one) => isAtRest(project.view, one))) return holds;
@@ -189,7 +190,8 @@ export function missingOwners(project: ProjectGraph, { name, spec }: ServiceObje
 
 /**
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
- * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
+ * job's dependencies instead: with web → migrate (done) → db, db still starts before web. A service with 0 replicas
+ * passes its dependencies on, too. As in Compose, these only have to start.
  * `isDeep` adds all that the required dependencies need, even if these are running. `compose run` waits for all of it.
  */
 function needsOf(
@@ -202,12 +204,18 @@ function needsOf(
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
       if (ignoredDependencies.includes(edge.to)) continue;
-      found.push(edge);
+      const isPassedOn = next !== name && hasNoReplicas(project, next);
+      found.push(isPassedOn ? { ...edge, condition: 'service_started' } : edge);
       const isNeeded = edge.isRequired && project.services.get(edge.to)?.desired === 'running';
-      if ((isDeep && isNeeded) || isFinished(project, edge.to)) seen.add(edge.to);
+      const isFollowed = isNeeded && (isDeep || hasNoReplicas(project, edge.to));
+      if (isFollowed || isFinished(project, edge.to)) seen.add(edge.to);
     }
   }
   return found;
+}
+
+function hasNoReplicas(project: ProjectGraph, name: string): boolean {
+  return project.services.get(name)?.replicas === 0;
 }
 
 function isFinished(project: ProjectGraph, name: string): boolean {
