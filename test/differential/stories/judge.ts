@@ -1,4 +1,5 @@
 import type { Step } from '../steps.ts';
+import { isAnswerable, isComparable, isComposeOnStack } from './comparable.ts';
 import {
   answerDifferenceOf,
   beganAlike,
@@ -117,52 +118,6 @@ export function kindOf({ aspect, turn }: Failure): string {
 
 function isSame(one: Finding, other: Finding): boolean {
   return one.service === other.service && one.text === other.text && one.service !== '';
-}
-
-/** Docker plays no reboot, an interrupted command has no fixed result, and Docker Compose knows no stacks. */
-function isComparable(turn: Turn): boolean {
-  // After such a command, the services also have another history, and other secrets and configs.
-  const hasOtherPast = /rollback|^(?:secret|config) rm/.test(turn.step) && turn.earlier.some(isUpOrDown);
-  return (
-    !isComposeOnStack(turn) &&
-    !hasOtherPast &&
-    !usesChangedStack(turn) &&
-    !/^(?:reboot|interrupt )/.test(turn.step)
-  );
-}
-
-/** Whether the step uses a stack that `compose up` or `down` has changed, which they only do in Flotilla. */
-function usesChangedStack({ step, earlier }: Turn): boolean {
-  const since = earlier.findLastIndex((one) => one.startsWith('stack deploy'));
-  return /(?:app|other)_/.test(step) && since >= 0 && earlier.slice(since).some(isUpOrDown);
-}
-
-function isUpOrDown(step: Step): boolean {
-  return /^compose (?:up|down)$/.test(verbOf(step)) && !step.includes('--dry-run');
-}
-
-function isComposeOnStack({ step, earlier }: Turn): boolean {
-  return step.startsWith('compose ') && earlier.some((one) => one.startsWith('stack '));
-}
-
-/** Whether both engines have had the same results so far, and nothing changes by itself. */
-function isAnswerable(question: Turn, former: readonly Turn[]): boolean {
-  const isRestless = ({ state }: Container): boolean => /^(?:starting|crashing|unhealthy)$/.test(state);
-  const namesIn = ({ after }: Outcome): string =>
-    after.containers
-      .flatMap((one) => (one.isTask || one.service.endsWith('/run') ? [] : one.name))
-      .join();
-  if (namesIn(question.docker) !== namesIn(question.ours)) return false;
-  const scenes = [question.docker, question.ours].flatMap(({ before, after }) => [before, after]);
-  return (
-    [...former, question].every(
-      (one) =>
-        isComparable(one) &&
-        differencesOf(one).every(
-          ({ aspect }) => aspect === 'identity' || (one === question && aspect === 'exit'),
-        ),
-    ) && !scenes.some(({ containers }) => containers.some(isRestless))
-  );
 }
 
 function wrongAnswers(turn: Turn, former: readonly Turn[]): Finding[] {
