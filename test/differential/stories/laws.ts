@@ -192,7 +192,8 @@ function wasForetold({ step, ours, rehearsal, workspace }: Turn): Finding[] {
 /** Law 2: exit code 0 means that it has happened. */
 function hasHappened(turn: Turn, { code, before, after }: Outcome): Finding[] {
   const { step, workspace } = turn;
-  if (code !== 0 || step.includes('--dry-run')) return [];
+  // `solo` is a single service, so there is no such stack to remove.
+  if (code !== 0 || step.includes('--dry-run') || step === 'stack rm solo') return [];
   const verb = verbOf(step);
   const { services } = checkoutOf(workspace).model;
   const isActive = (name: string): boolean =>
