@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { skippedIn } from '../../src/cluster/decide/goals.ts';
-import { deployment, service, World } from './world.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
 
 test('a new container joins the replacement of a container, so it is only created once', () => {
   const world = new World();
@@ -34,46 +34,28 @@ test('an optional dependency that has failed is named', () => {
   ]).toEqual([`optional dependency "job" didn't complete successfully: exit 3`]);
 });
 
-const needs = (name: string, condition: string) => ({
-  depends_on: { [name]: { condition, required: true } },
+/** web → worker (0 replicas) → db → cache */
+const throughIdleWorker = deployment({
+  cache: service({ healthcheck: { test: ['CMD', 'true'] } }),
+  db: service({
+    healthcheck: { test: ['CMD', 'true'] },
+    depends_on: dependsOn({ cache: 'service_healthy' }),
+  }),
+  worker: service({
+    deploy: { replicas: 0, resources: {}, placement: {} },
+    depends_on: dependsOn({ db: 'service_healthy' }),
+  }),
+  web: service({ depends_on: dependsOn({ worker: 'service_started' }) }),
 });
 
-/** web → worker (0 replicas) → db */
-const throughIdleWorker = (worker: object = needs('db', 'service_healthy')) =>
-  deployment({
-    db: service({ healthcheck: { test: ['CMD', 'true'] } }),
-    worker: service({ scale: 0, ...worker }),
-    web: service({ restart: 'always', ...needs('worker', 'service_started') }),
-  });
-
-test('a service is held back if what its dependency with 0 replicas needs cannot start', () => {
+test.for([
+  ['waits until db has started', { cache: { health: 'starting' } }, 'prepared'],
+  ['does not wait until db is healthy', { db: { health: 'starting' } }, 'running'],
+  ['is not held back by a failure of db', { db: { rejects: true } }, 'running'],
+] as const)('behind a dependency with 0 replicas, web %s', ([, behaviours, state]) => {
   const world = new World();
-  world.behaviours['db'] = { rejects: true };
-  world.up(throughIdleWorker());
+  Object.assign(world.behaviours, { cache: { health: 'healthy' } }, behaviours);
+  world.up(throughIdleWorker);
   world.settle();
-  expect(world.task('shop-web-1')?.status).toMatchObject({
-    startedMs: null,
-    error: { code: 'CLUSTER_DEPENDENCY_FAILED' },
-  });
-});
-
-test('what a dependency with 0 replicas needs only has to start', () => {
-  const world = new World();
-  world.behaviours['db'] = { health: 'unhealthy' };
-  world.up(throughIdleWorker());
-  world.settle();
-  expect(world.task('shop-web-1')?.status.state).toBe('running');
-});
-
-test('after a reboot, a service returns without what its dependency with 0 replicas needs', () => {
-  const world = new World();
-  world.behaviours['db'] = { rejects: true };
-  for (const one of [throughIdleWorker({}), throughIdleWorker()]) {
-    world.up(one);
-    world.settle();
-  }
-  world.reboot();
-  world.settle();
-  expect(world.task('shop-db-1')?.status.state).toBe('rejected');
-  expect(world.task('shop-web-1')?.status.state).toBe('running');
+  expect(world.task('shop-web-1')?.status.state).toBe(state);
 });

@@ -3,6 +3,7 @@ import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
 import type { ServiceObject } from '../../model/objects.ts';
+import { isScaledToZero } from '../../model/services/service-kinds.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import {
   isAtRest,
@@ -45,7 +46,7 @@ const holds: Verdict = { kind: 'holds' };
 /**
  * The combined verdict on all dependencies of a service, or on those `among` the given services: the first
  * failure, otherwise the first one that is not ready. Only the verdict on all of them includes a hold, and the
- * updates of indirect dependencies.
+ * waits for indirect dependencies.
  */
 export function verdictOf(
   project: ProjectGraph,
@@ -53,12 +54,13 @@ export function verdictOf(
   among: readonly string[] | null = null,
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
-  const updates = among === null ? updatesAwaitedBy(project, service) : [];
+  const indirect =
+    among === null ? [...updatesAwaitedBy(project, service), ...startsAwaitedBy(project, edges)] : [];
   return combined([
     ...missingOwners(project, service),
     among === null ? verdictOfHold(project, service) : holds,
     ...edges.map((edge) => verdictOfEdge(project, edge)),
-    ...updates.map((edge) => verdictOfEdge(project, edge)).filter((one) => one.kind === 'waits'),
+    ...indirect.map((edge) => verdictOfEdge(project, edge)).filter((one) => one.kind === 'waits'),
   ]);
 }
 
@@ -70,6 +72,17 @@ export function updatesAwaitedBy(project: ProjectGraph, service: ServiceObject):
   const updating = updatingServices(project);
   if (updating.size === 0 || !isIdleOneOff(project, service)) return [];
   return needsOf(project, service, { isDeep: true }).filter((edge) => updating.has(edge.to));
+}
+
+/** Returns the edges to all that a dependency with 0 replicas needs. These services still start first. */
+function startsAwaitedBy(project: ProjectGraph, edges: readonly Edge[]): Edge[] {
+  const reached = new Set(edges);
+  for (const { to } of reached) {
+    const dependency = project.services.get(to);
+    if (dependency?.desired === 'running' && isScaledToZero(dependency))
+      for (const edge of project.graph.needs.get(to) ?? []) reached.add(edge);
+  }
+  return [...reached].slice(edges.length).map((edge) => ({ ...edge, condition: 'service_started' }));
 }
 
 /** Whether nothing suggests that a service has visitors, and it neither runs nor is being replaced. */
@@ -146,8 +159,7 @@ export function verdictOfRestart(
       restart === 'former' || condition === 'service_completed_successfully' || isUpdated || isNewer
     );
   };
-  const edges = needsOf(project, service).filter((edge) => !hasNoReplicas(project, edge.from));
-  const ofEdges = edges.map((edge) => {
+  const ofEdges = needsOf(project, service).map((edge) => {
     const tasks = project.tasks.get(edge.to) ?? [];
     // Only a command starts this dependency again.
     if (tasks.length > 0 && tasks.every((one) => isAtRest(project.view, one))) return holds;
@@ -190,8 +202,7 @@ export function missingOwners(project: ProjectGraph, { name, spec }: ServiceObje
 
 /**
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
- * job's dependencies instead: with web → migrate (done) → db, db still starts before web. A service with 0 replicas
- * passes its dependencies on, too. As in Compose, these only have to start.
+ * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
  * `isDeep` adds all that the required dependencies need, even if these are running. `compose run` waits for all of it.
  */
 function needsOf(
@@ -204,18 +215,12 @@ function needsOf(
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
       if (ignoredDependencies.includes(edge.to)) continue;
-      const isPassedOn = next !== name && hasNoReplicas(project, next);
-      found.push(isPassedOn ? { ...edge, condition: 'service_started' } : edge);
+      found.push(edge);
       const isNeeded = edge.isRequired && project.services.get(edge.to)?.desired === 'running';
-      const isFollowed = isNeeded && (isDeep || hasNoReplicas(project, edge.to));
-      if (isFollowed || isFinished(project, edge.to)) seen.add(edge.to);
+      if ((isDeep && isNeeded) || isFinished(project, edge.to)) seen.add(edge.to);
     }
   }
   return found;
-}
-
-function hasNoReplicas(project: ProjectGraph, name: string): boolean {
-  return project.services.get(name)?.replicas === 0;
 }
 
 function isFinished(project: ProjectGraph, name: string): boolean {
