@@ -87,11 +87,31 @@ export const ofAnswers: readonly Intended[] = [
       lacksOnly({ docker: one.ours, ours: one.docker }, () => true),
   },
   {
+    quote: '`down` also removes the unused networks that the application has created',
+    explains: (one, { step }, former) =>
+      step.startsWith('ask network ls') &&
+      lacksOnly(one, (name) => former.some((turn) => isDownWithout(name, turn))),
+  },
+  {
     quote: 'A refused `up` leaves no new network behind.',
     explains: (one, { step }, former) =>
       step.startsWith('ask network ls') && lacksOnly(one, (name) => wasRefusedWith(name, former)),
   },
 ];
+
+/** Whether this is a `compose down` whose file no longer has the network. */
+function isDownWithout(network: string, { step, workspace }: Turn): boolean {
+  const { services, networks: declared = {} } = checkoutOf(workspace).model;
+  const project = projectOf(workspace);
+  const used = Object.values<any>(services)
+    .filter((one) => one.network_mode === undefined)
+    .flatMap(({ networks = ['default'] }) =>
+      Array.isArray(networks) ? networks : Object.keys(networks),
+    )
+    .map((key) => declared[key]?.name ?? `${project}_${key}`);
+  const isOwn = network === 'shared' || network.startsWith(`${project}_`);
+  return verbOf(step) === 'compose down' && isOwn && !used.includes(network);
+}
 
 /** Whether both engines have refused a deployment of this network's project. */
 function wasRefusedWith(network: string, former: readonly Turn[]): boolean {
