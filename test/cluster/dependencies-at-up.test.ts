@@ -59,3 +59,19 @@ test.for([
   world.settle();
   expect(world.task('shop-web-1')?.status.state).toBe(state);
 });
+
+test('`--no-deps` does not wait for an ignored service behind a dependency with 0 replicas', () => {
+  const world = new World();
+  world.behaviours['cache'] = { health: 'starting' };
+  const { project, options } = throughIdleWorker;
+  const web = service({ depends_on: dependsOn({ worker: 'service_started', db: 'service_started' }) });
+  const all = { ...throughIdleWorker, project: { ...project, services: { ...project.services, web } } };
+  for (const more of [{}, { services: ['web', 'worker'], noDeps: true }]) {
+    world.up({ ...all, options: { ...options, ...more } });
+    world.settle();
+  }
+  expect(['shop-db-1', 'shop-web-1'].map((name) => world.task(name)?.status.state)).toEqual([
+    'prepared',
+    'running',
+  ]);
+});

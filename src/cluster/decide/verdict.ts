@@ -55,7 +55,7 @@ export function verdictOf(
 ): Verdict {
   const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
   const indirect =
-    among === null ? [...updatesAwaitedBy(project, service), ...startsAwaitedBy(project, edges)] : [];
+    among === null ? [...updatesAwaitedBy(project, service), ...startsAwaitedBy(project, service)] : [];
   return combined([
     ...missingOwners(project, service),
     among === null ? verdictOfHold(project, service) : holds,
@@ -74,15 +74,18 @@ export function updatesAwaitedBy(project: ProjectGraph, service: ServiceObject):
   return needsOf(project, service, { isDeep: true }).filter((edge) => updating.has(edge.to));
 }
 
-/** Returns the edges to all that a dependency with 0 replicas needs. These services still start first. */
-function startsAwaitedBy(project: ProjectGraph, edges: readonly Edge[]): Edge[] {
-  const reached = new Set(edges);
-  for (const { to } of reached) {
+/** Returns the edges behind the dependencies with 0 replicas. The services there still start first. */
+function startsAwaitedBy(project: ProjectGraph, service: ServiceObject): Edge[] {
+  // `--no-deps` has left dependencies out.
+  if (service.ignoredDependencies !== undefined) return [];
+  const behind = ({ to }: Edge): readonly Edge[] => {
     const dependency = project.services.get(to);
-    if (dependency?.desired === 'running' && isScaledToZero(dependency))
-      for (const edge of project.graph.needs.get(to) ?? []) reached.add(edge);
-  }
-  return [...reached].slice(edges.length).map((edge) => ({ ...edge, condition: 'service_started' }));
+    const isEmpty = dependency?.desired === 'running' && isScaledToZero(dependency);
+    return isEmpty ? (project.graph.needs.get(to) ?? []) : [];
+  };
+  const found = new Set((project.graph.needs.get(service.name) ?? []).flatMap(behind));
+  for (const edge of found) for (const next of behind(edge)) found.add(next);
+  return [...found].map((edge) => ({ ...edge, condition: 'service_started' }));
 }
 
 /** Whether nothing suggests that a service has visitors, and it neither runs nor is being replaced. */
