@@ -138,3 +138,19 @@ describe('changing the definition of a network that other applications use', () 
     expect(allOf(world.view, 'network').map((one) => one.subnet)).toEqual(['10.7.0.0/24']);
   });
 });
+
+test('after `down`, `down -v SERVICE` names the volumes that stay, unless others use them', () => {
+  const world = sharing();
+  const warningsAfterDown = (projectName: string, removeVolumes: boolean): string[] => {
+    world.decide((view) => decideDown(view, down(projectName, false)));
+    world.settle();
+    const options = { ...down('owner', removeVolumes), services: ['db'], fileServices: ['db'] };
+    expect(decideDown(world.view, options)).toEqual([]);
+    return heldBack(world.view, options).map((one) => one.message);
+  };
+  expect(warningsAfterDown('owner', true)).toEqual([]);
+  expect(warningsAfterDown('user', false)).toEqual([]);
+  expect(warningsAfterDown('user', true)).toEqual([
+    expect.stringMatching(/^volume shared-data stays: .* flotilla volume rm shared-data$/),
+  ]);
+});

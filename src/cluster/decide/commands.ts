@@ -266,6 +266,16 @@ export function heldBack(
   view: View,
   options: DownOptions,
 ): { readonly code: 'CLUSTER_NETWORK_IN_USE' | 'CLUSTER_VOLUME_IN_USE'; readonly message: string }[] {
+  const isDown = get(view, 'project', options.projectName) === undefined;
+  if (options.services.length > 0 && options.removeVolumes && isDown)
+    return ownVolumes(view, options)
+      .filter(({ id }) => servicesUsing(view, 'volumes', id).length === 0)
+      .map(({ name }) => ({
+        code: 'CLUSTER_VOLUME_IN_USE',
+        message:
+          `volume ${name} stays: the application is down, so it is not known which service has used it; ` +
+          `to remove it: flotilla volume rm ${name}`,
+      }));
   if (options.services.length > 0)
     return volumesOfServices(view, options).map(({ id, name }) => {
       const users = userNames(servicesUsing(view, 'volumes', id));

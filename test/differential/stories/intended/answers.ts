@@ -87,10 +87,9 @@ export const ofAnswers: readonly Intended[] = [
       lacksOnly({ docker: one.ours, ours: one.docker }, () => true),
   },
   {
-    quote: '`down` also removes the unused networks that the application has created',
+    quote: '`down` also removes unused networks that an earlier version of the file has created.',
     explains: (one, { step }, former) =>
-      step.startsWith('ask network ls') &&
-      lacksOnly(one, (name) => former.some((turn) => isDownWithout(name, turn))),
+      step.startsWith('ask network ls') && lacksOnly(one, (name) => wasDropped(name, former)),
   },
   {
     quote: 'A refused `up` leaves no new network behind.',
@@ -99,18 +98,26 @@ export const ofAnswers: readonly Intended[] = [
   },
 ];
 
-/** Whether this is a `compose down` whose file no longer has the network. */
-function isDownWithout(network: string, { step, workspace }: Turn): boolean {
+/** Whether the project that last used this network has been taken down since, with a file that no longer has it. */
+function wasDropped(network: string, former: readonly Turn[]): boolean {
+  const index = former.findLastIndex((turn) => isDeployment(turn) && networksOf(turn).includes(network));
+  const isWholeDown = (turn: Turn): boolean =>
+    /^compose (?:--profile tools )?down(?: -\S+| local| all| \d+)*$/.test(turn.step) &&
+    turn.ours.code === 0 &&
+    projectOf(turn.workspace) === projectOf(former[index].workspace) &&
+    !networksOf(turn).includes(network);
+  return index >= 0 && former.slice(index).some(isWholeDown);
+}
+
+/** The names of the networks that the services of the present file use. */
+function networksOf({ workspace }: Turn): string[] {
   const { services, networks: declared = {} } = checkoutOf(workspace).model;
-  const project = projectOf(workspace);
-  const used = Object.values<any>(services)
+  return Object.values<any>(services)
     .filter((one) => one.network_mode === undefined)
     .flatMap(({ networks = ['default'] }) =>
       Array.isArray(networks) ? networks : Object.keys(networks),
     )
-    .map((key) => declared[key]?.name ?? `${project}_${key}`);
-  const isOwn = network === 'shared' || network.startsWith(`${project}_`);
-  return verbOf(step) === 'compose down' && isOwn && !used.includes(network);
+    .map((key) => declared[key]?.name ?? `${projectOf(workspace)}_${key}`);
 }
 
 /** Whether both engines have refused a deployment of this network's project. */

@@ -57,6 +57,16 @@ export const ofCommands: readonly Intended[] = [
       ),
   },
   {
+    quote: 'After `down`, `down -v SERVICE` keeps all volumes, and names them.',
+    explains: ({ aspect }, { docker, ours }) =>
+      aspect === 'volumes' &&
+      ours.after.volumes.join() === ours.before.volumes.join() &&
+      ours.after.volumes
+        .filter((one) => !docker.after.volumes.includes(one))
+        .every((one) => ours.stderr.includes(`volume ${one} stays: the application is down`)) &&
+      ours.stderr.includes('the application is down'),
+  },
+  {
     quote: '`down -v` and a volume that the project has not created',
     explains: ({ aspect, docker, ours }, turn) =>
       aspect === 'volumes' &&
