@@ -266,10 +266,13 @@ function followsReboot({ aspect, docker, service }: Difference, { step, earlier 
   return aspect === 'state' && docker === 'stopped' && isSecond && hasRebooted;
 }
 
-/** Whether one engine has refused the step, because it lacks an external volume that the other one has. */
-function followsVolume({ aspect, service }: Difference, { docker, ours }: Turn): boolean {
+/** Whether one engine has refused the step, because it lacks a volume that the other one has. */
+function followsVolume({ aspect, service }: Difference, { step, docker, ours }: Turn): boolean {
   const hasRefused = (one: Outcome, other: Outcome): boolean => {
-    const [, name = ''] = /external volume "(\w+)" not found/.exec(one.stderr) ?? [];
+    const [, name = ''] =
+      /external volume "(\w+)" not found/.exec(one.stderr) ??
+      (one.code === 0 ? null : /^volume rm (\w+)$/.exec(step)) ??
+      [];
     return (
       !one.before.volumes.includes(name) &&
       other.before.volumes.includes(name) &&
