@@ -131,9 +131,10 @@ export const ofDeployments: readonly Intended[] = [
   },
   {
     quote: 'It passes on no secrets and configs.',
-    explains: ({ aspect, docker, ours, service }, turn) =>
+    // The container may be older than the present file.
+    explains: ({ aspect, docker, ours, service }, turn, former) =>
       aspect === 'files' &&
-      definitionOf(turn, service).volumes_from !== undefined &&
+      [...former, turn].some((one) => definitionOf(one, service).volumes_from !== undefined) &&
       withoutSecrets(docker) === withoutSecrets(ours) &&
       docker.length > ours.length,
   },
