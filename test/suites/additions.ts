@@ -6,9 +6,9 @@ import { simulations, testsOfFolders } from './tests-of-folders.ts';
 
 /**
  * What CI may add to its fixed files: the sum of the usual seconds of each kind of file, and a number of simulations.
- * Several files run at a time, so two cores need about five minutes for these files.
+ * Several files run at a time, so two cores need about four minutes for these files.
  */
-export const additionsMax = { unit: 100, e2e: 450, simulation: 1 };
+export const additionsMax = { unit: 60, e2e: 330, simulation: 1 };
 
 /** The long test files and simulations that a change concerns: those that CI runs, and those that it has no time for. */
 export type Additions = { readonly chosen: readonly string[]; readonly leftOut: readonly string[] };
